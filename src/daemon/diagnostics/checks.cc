@@ -257,6 +257,14 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
   }
   if (unreachable.empty() && reachable.empty())
     return ok(kCode, "hub reachability: not checked (no hub addresses)");
+  if (unreachable.empty() && !survey.closed_probe_ports.empty()) {
+    std::vector<std::string> ports;
+    for (const Endpoint& port : survey.closed_probe_ports) ports.push_back(port.text());
+    return {kCode, Severity::kWarning,
+            "a hub's second UDP port does not respond, so some peers may stay relayed: " +
+                join_with_commas(ports),
+            std::string(path::reason_hint(path::Reason::kProbePortClosed))};
+  }
   if (unreachable.empty())
     return ok(kCode, "all hubs are reachable over UDP: " + join_with_commas(reachable));
   if (reachable.empty() && by_tcp && !blocked) {

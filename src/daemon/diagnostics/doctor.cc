@@ -111,6 +111,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
   const auto bind_error = try_bind(node, daemon);
   Survey survey =
       survey_hubs(node.hubs, {.bind = bind_address(node),
+                              .want_probe_ports = true,
                               .uplinks = node.config.uplinks,
                               .selected_uplink = daemon ? daemon->selected_uplink : ""});
   const auto is_unreachable = [](const SurveyedHub& hub) { return !hub.result.rtt; };

@@ -56,8 +56,8 @@ class Surveyor {
   }
 
   std::vector<ProbeResult> probe(const std::vector<ProbeTarget>& targets, Rng rng);
-  stun::NatClass classify(const std::vector<node::StunServer>& servers, std::vector<Address> own,
-                          Rng rng);
+  node::NatDiscovery discover(const std::vector<node::StunServer>& servers,
+                              std::vector<Address> own, const SurveyOptions& options, Rng rng);
 
  private:
   Surveyor(std::unique_ptr<io::EventLoop> loop, std::unique_ptr<io::UdpSocket> main,
@@ -110,8 +110,9 @@ std::vector<ProbeResult> Surveyor::probe(const std::vector<ProbeTarget>& targets
   return probe.results();
 }
 
-stun::NatClass Surveyor::classify(const std::vector<node::StunServer>& servers,
-                                  std::vector<Address> own, Rng rng) {
+node::NatDiscovery Surveyor::discover(const std::vector<node::StunServer>& servers,
+                                      std::vector<Address> own, const SurveyOptions& options,
+                                      Rng rng) {
   node::NatDiscovery nat(std::move(rng));
   runtime::SocketOutbox outbox(*main_, probe_.get());
   const Instant deadline = io::now() + kNatDiscoveryTimeout;
@@ -121,6 +122,7 @@ stun::NatClass Surveyor::classify(const std::vector<node::StunServer>& servers,
     nat.handle_response(io::now(), path, from, bytes);
   };
   while (io::now() < deadline) {
+    if (!options.want_nat && nat.has_tested_probe_ports()) break;
     const auto next = drain(nat, io::now(), outbox, [](const auto&) {});
     outbox.flush();
     // Stop once no request is outstanding and the only timer left is the periodic refresh.
@@ -128,7 +130,7 @@ stun::NatClass Surveyor::classify(const std::vector<node::StunServer>& servers,
     poll_once(next);
     nat.handle_timeout(io::now());
   }
-  return nat.nat();
+  return nat;
 }
 
 std::size_t interface_mtu_toward(const std::optional<runtime::HostNetwork>& network,
@@ -216,13 +218,17 @@ Survey survey_hubs(const std::vector<KnownHub>& hubs, const SurveyOptions& optio
   const auto results = (*surveyor)->probe(targets, rng.fork("probe"));
   for (std::size_t i = 0; i < results.size(); ++i) out.hubs[i].result = results[i];
   out.clock = io::wall();
-  if (!options.want_nat || !out.any_response()) return out;
+  const bool wants_discovery = options.want_nat || options.want_probe_ports;
+  if (!wants_discovery || !out.any_response()) return out;
   std::vector<Address> own;
   if (network) own = runtime::reachable_addresses(*network, {}).addresses;
   // Add loopback, which is missing from the host's address list, so that it is not mistaken for a
   // NAT's address.
   own.push_back(Address::v4(127, 0, 0, 1));
-  out.nat = (*surveyor)->classify(stun_servers(out), std::move(own), rng.fork("nat"));
+  const node::NatDiscovery discovery =
+      (*surveyor)->discover(stun_servers(out), std::move(own), options, rng.fork("nat"));
+  if (options.want_nat) out.nat = discovery.nat();
+  out.closed_probe_ports = discovery.closed_probe_ports();
   return out;
 }
 

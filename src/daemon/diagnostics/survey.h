@@ -30,6 +30,7 @@ struct Survey {
   std::optional<Error> error;           // set if no socket could be opened
   Wall clock{};                         // local time after probing
   bool has_unusable_proxy = false;
+  std::vector<Endpoint> closed_probe_ports{};  // if requested; of the hubs that responded
 
   // Median offset of all clocks from the local one, or nullopt if no hub reported its time.
   std::optional<Nanoseconds> clock_offset() const;
@@ -37,8 +38,9 @@ struct Survey {
 };
 
 struct SurveyOptions {
-  Address bind;           // from node.listen; unspecified for any
-  bool want_nat = false;  // adds up to kNatDiscoveryTimeout
+  Address bind;                   // from node.listen; unspecified for any
+  bool want_nat = false;          // adds up to kNatDiscoveryTimeout
+  bool want_probe_ports = false;  // adds up to 3 s if one is closed
   config::Config::Uplinks uplinks{};
   std::string selected_uplink{};  // by the daemon; empty for the preferred one
 };

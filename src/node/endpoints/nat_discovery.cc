@@ -112,9 +112,12 @@ void NatDiscovery::advance(Instant now, Query& query, const std::optional<Endpoi
         // A router in front of the hub may forward the ports under other numbers, or only the
         // first.
         const auto adjacent = static_cast<std::uint16_t>(query.server.main.port + 1);
-        if (std::exchange(query.server.probe_port, adjacent) == adjacent) return finish(now, query);
-        return start_step(now, query, Step::kProbePort);
+        if (std::exchange(query.server.probe_port, adjacent) != adjacent)
+          return start_step(now, query, Step::kProbePort);
+        query.is_probe_port_closed = true;
+        return finish(now, query);
       }
+      query.is_probe_port_closed = false;
       classifier_.record_mapped(probe_endpoint(query.server), *response);
       return start_step(now, query, Step::kFilter);
     case Step::kFilter:
@@ -174,6 +177,20 @@ std::optional<NatDiscovery::Response> NatDiscovery::last_response(const Endpoint
   const auto found =
       std::ranges::find(queries_, main, [](const Query& query) { return query.server.main; });
   return found == queries_.end() ? std::nullopt : found->response;
+}
+
+std::vector<Endpoint> NatDiscovery::closed_probe_ports() const {
+  std::vector<Endpoint> out;
+  for (std::size_t i = 0; i < queries_.size(); ++i) {
+    if (queries_[i].response && queries_[i].is_probe_port_closed)
+      out.push_back(probe_endpoint(servers_[i]));
+  }
+  return out;
+}
+
+bool NatDiscovery::has_tested_probe_ports() const {
+  return std::ranges::all_of(queries_,
+                             [](const Query& query) { return query.step > Step::kProbePort; });
 }
 
 // The first round publishes partial results; later rounds publish only when complete.

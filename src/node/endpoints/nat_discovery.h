@@ -72,6 +72,9 @@ class NatDiscovery {
   std::optional<Response> last_response(const Endpoint& main) const;
   // Returns true if no server responded in the last round.
   bool udp_blocked() const { return published_.udp_blocked; }
+  // The probe ports that did not respond in their last test, although the main ports did.
+  std::vector<Endpoint> closed_probe_ports() const;
+  bool has_tested_probe_ports() const;
 
  private:
   enum class Step : std::uint8_t { kMain, kProbePort, kFilter, kDone };
@@ -85,6 +88,7 @@ class NatDiscovery {
     Instant finished_at;
     std::optional<Endpoint> mapped;    // as seen by the hub's main port
     std::optional<Response> response;  // from the main port; cleared on timeout
+    bool is_probe_port_closed = false;
   };
   struct Published {
     stun::NatClass nat;

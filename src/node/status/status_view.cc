@@ -66,6 +66,19 @@ std::vector<Attempt> StatusView::path_attempts(Instant now, const Id& id) const 
   std::vector<Attempt> out;
   if (session) out = paths_.attempts(now, *session);
   if (session) transports_.describe(now, *session, out);
+  // Hole punching depends on the NAT's type, which a single port of a hub cannot reveal.
+  if (session && session->is_relayed()) {
+    for (const Endpoint& port : local_endpoints_.nat().closed_probe_ports()) {
+      out.push_back(
+          {.local = "",
+           .remote = port.text(),
+           .kind = "stun",
+           .result = std::string(path::attempt_result_name(path::AttemptResult::kNoResponse)),
+           .reason = std::string(path::reason_code(path::Reason::kProbePortClosed)),
+           .fix = std::string(path::reason_hint(path::Reason::kProbePortClosed)),
+           .at = to_time_point(wall(now))});
+    }
+  }
   const Peer* peer = directory_.find(id);
   if (peer && state_of(now, *peer, session) != PeerState::kDown) return out;
   // The peer is down, so the selected path is stale.
