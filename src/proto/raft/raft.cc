@@ -214,6 +214,8 @@ void Raft::handle_persisted(Instant now, std::uint64_t number) {
   persisted_seq_ = std::max(persisted_seq_, number);
   if (!is_persisted()) return;
   persist_retry_at_.reset();
+  // The requests for votes leave only now, so a slow disk must not use up the time for responses.
+  if (role_ == RaftRole::kCandidate) reset_election_timer(now);
   if (role_ == RaftRole::kLeader) maybe_commit(now);
 }
 

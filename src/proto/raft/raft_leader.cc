@@ -26,6 +26,8 @@ void Raft::tick_leader(Instant now) {
   // CheckQuorum (§6.2). Without its lease a leader is not Master, so it can safely wait for late
   // acknowledgments, which saves an election.
   if (is_master(now) || is_sole_voter()) election_deadline_ = now + desired_timeout_;
+  // Heartbeats that still wait for this node's disk cannot have been acknowledged.
+  if (!is_persisted()) election_deadline_ = now + desired_timeout_;
   if (now >= election_deadline_) return become_follower(now);
   const bool must_admit = std::ranges::any_of(progress_, [&](const auto& entry) {
     return entry.second.admission_version > config().version;
