@@ -10,12 +10,15 @@ namespace ginnel::node {
 namespace {
 
 // A crash loses the timestamps of one store interval, and peers would reject lower ones as replays.
-// The clock soon passes them unless it has gone back, in which case they must be skipped.
+// The clock soon passes them unless it has gone back, in which case they must be skipped. A crash
+// during a slow commit also loses the handshake that caused it, which can be a rekey interval later
+// than the saved one.
 wireguard::Timestamp skip_unsaved(wireguard::Timestamp saved, Wall wall) {
   constexpr Nanoseconds kUnsavedMax = HandshakeHistory::kStoreInterval + 1s;
+  constexpr Nanoseconds kSkipped = 3min;
   if (saved <= wireguard::Timestamp::from_wall(wall + kUnsavedMax)) return saved;
   const std::uint64_t seconds = Reader(ginnel::bytes_of(saved.bytes)).u64be();
-  Writer(std::as_writable_bytes(std::span(saved.bytes))).u64be(seconds + kUnsavedMax / 1s);
+  Writer(std::as_writable_bytes(std::span(saved.bytes))).u64be(seconds + kSkipped / 1s);
   return saved;
 }
 

@@ -158,7 +158,7 @@ struct TunPacket {
 };
 // The driver must persist `bytes` under `name`, then call Node::handle_stored() or
 // Node::handle_store_failed() with the ticket. Requests that are queued together belong in one
-// transaction.
+// transaction, and results are reported in order. The node may keep running meanwhile.
 struct StoreRequest {
   std::string name;
   ByteVector bytes;

@@ -87,10 +87,12 @@ void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes bod
   const auto before = leases_.registry().find(id);
   const auto membership = leases_.enroll(now, *enrollment);
   if (!membership) return reject(now, session, membership.error());
+  const bool is_new = !before || before->membership.invitation != membership->invitation;
+  // Other nodes can present the same token during the commit, so the use counts from now on.
+  if (is_new) leases_.count_use(now, *membership);
   const auto ticket = records_.pending_ticket();
-  const PendingJoin join{ticket.value_or(0), session.handle, *membership,
-                         !before || before->membership.invitation != membership->invitation, now};
-  if (!ticket || (before && before->membership.lease == membership->lease)) return finish(join);
+  const PendingJoin join{ticket.value_or(0), session.handle, *membership, is_new, now};
+  if (!records_.is_withheld(membership->lease)) return finish(join);
   pending_.emplace(id, join);
 }
 
@@ -112,7 +114,6 @@ void EnrollmentServer::reject(Instant now, Session& session, const Rejection& re
 void EnrollmentServer::finish(const PendingJoin& join) {
   const records::Membership& membership = join.membership;
   if (join.is_new) {
-    leases_.count_use(join.at, membership);
     out_.notice(Notice::Level::kInfo, "",
                 "enrolled " + membership.enrolled_name() + " " + membership.id().text() +
                     " with token " + records::short_id(membership.invitation->hash));
@@ -139,8 +140,8 @@ void EnrollmentServer::finish(const PendingJoin& join) {
 
 void EnrollmentServer::handle_stored(std::uint64_t ticket) {
   std::erase_if(pending_, [&](const auto& entry) {
-    if (entry.second.ticket == ticket) finish(entry.second);
-    return entry.second.ticket == ticket;
+    if (entry.second.ticket <= ticket) finish(entry.second);
+    return entry.second.ticket <= ticket;
   });
 }
 
@@ -151,6 +152,7 @@ void EnrollmentServer::handle_store_failed(std::uint64_t ticket) {
     if (join.ticket != ticket) return false;
     if (join.is_new) {
       records_.retract(join.membership.lease->hash);
+      leases_.refund_use(join.at, join.membership);
       trust_.pins().release(id);
     }
     if (Session* session = find(join.peer))

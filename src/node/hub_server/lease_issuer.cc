@@ -232,6 +232,12 @@ void LeaseIssuer::count_use(Instant now, const Membership& membership) {
   records_.sign(now, next.invitation, next);
 }
 
+void LeaseIssuer::refund_use(Instant now, const Membership& membership) {
+  const records::Hash& invitation = membership.invitation->hash;
+  const std::uint32_t count = own_use_count(invitation);
+  if (count > 0) records_.sign(now, invitation, records::UseCount{invitation, count - 1});
+}
+
 // --- Names and addresses
 
 bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,

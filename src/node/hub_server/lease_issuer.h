@@ -32,8 +32,9 @@ class LeaseIssuer : Component {
   // Sends an ephemeral node a LEASE without its suffix. Returns false if it has none, or may not
   // have the name.
   bool offer_name(Instant now, Session& session, const records::Membership& presented);
-  // Counts a new enrollment once it is stored.
+  // Counts a new enrollment, and takes that back if it cannot be stored.
   void count_use(Instant now, const records::Membership& membership);
+  void refund_use(Instant now, const records::Membership& membership);
   // Sends a LEASE to the holder of a genuine certificate, if it is entitled to one.
   void renew(Instant now, Session& session, const records::Membership& presented);
   // Stores the lease of an admitted certificate and follows its name and address. Keeps a lease of

@@ -1,6 +1,6 @@
 // Persists WireGuard handshake timestamps (WireGuard paper, section 5.1). The last one sent
 // prevents a lockout after a clock rollback. The highest one accepted per peer prevents replay
-// across restarts. A crash may lose up to kStoreInterval of updates.
+// across restarts. A crash may lose up to kStoreInterval of updates, and those being committed.
 //
 // Every entry changes with each rekey, so rows per peer would dirty the whole database. Changes are
 // instead appended to a journal, which a snapshot replaces once it has grown as large as one.

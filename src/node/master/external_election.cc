@@ -32,7 +32,7 @@ raft::Fence ElectionManager::last_raft_fence() const {
   return leader_tracker_.last() ? raft::make_fence(leader_tracker_.last()->term + 1) - 1 : 0;
 }
 
-// The bound stays a whole term ahead, so it is rarely written and nothing waits for the write.
+// The bound stays a whole term ahead, so it is rarely written and tokens rarely wait for the write.
 void ElectionManager::reserve_fence(raft::Fence fence) {
   const raft::Term term = fence / raft::kGrantsPerTerm + 2;
   if (term <= reserved_term_) return;

@@ -15,6 +15,8 @@ constexpr Nanoseconds kRecordExpiryInterval = 10min;
 // A longer proof continues after the next rejection. This fits the receiver's work budget.
 constexpr std::size_t kProofFramesMax = 4;
 constexpr Nanoseconds kProofCost = 10ms;
+// Further frames are dropped, and their recipients ask again.
+constexpr std::size_t kHeldFramesMax = 1024;
 // A single mismatch is normal while records are in flight.
 constexpr int kMismatchesBeforeSync = 2;
 
@@ -138,7 +140,12 @@ void RecordService::commit(const Id& source) {
     const records::RecordSet::Entry* entry = authority_.set().find(record->hash);
     if (!entry) continue;
     if (record->get_if<records::Departure>()) {
-      has_departures_ = true;
+      // Evicting a node tells it that it may erase its identity.
+      if (type == kAdded && config_.hub) {
+        departure_tickets_.emplace(authority_.peer_id(record->signer), *pending_ticket_);
+      } else {
+        has_departures_ = true;
+      }
     } else if (entry->audience == records::Audience::kEveryone) {
       affects_trust |= !record->get_if<records::HubInfo>();
     }
@@ -153,14 +160,25 @@ void RecordService::commit(const Id& source) {
     }
     if (record->get_if<records::Removal>()) emit(AdminKeyRemoved{});
     if (type == kAdded && config_.hub) log(*record);
-    if (type == kAdded && source == self_.id && record->get_if<records::Lease>()) {
-      unannounced_.push_back(record);
+    if (record->get_if<records::StoreLocation>() && type == kAdded)
+      location_ticket_ = pending_ticket_;
+    if (type == kAdded) {
+      distribute(record, source, *pending_ticket_);
     } else {
-      replicator_.announce(*record, type == kAdded ? source : Id());
+      replicator_.announce(*record, Id());
     }
   }
   changes_.affects_trust |= affects_trust;
   if (affects_trust) update_completeness();
+}
+
+// A sync in progress must not end without a new policy, whose predecessor is already erased, so an
+// admin's record is queued at once. Leases are not, or no sync would end while nodes keep joining.
+void RecordService::distribute(const RecordPtr& record, const Id& source, std::uint64_t ticket) {
+  if (source != self_.id) return replicator_.announce(*record, source);
+  withheld_.emplace(ticket, record);
+  replicator_.withhold(record->hash);
+  if (record->is_administrative()) replicator_.announce(*record, source);
 }
 
 void RecordService::log(const records::Record& record) {
@@ -184,13 +202,32 @@ void RecordService::log(const records::Record& record) {
 }
 
 void RecordService::handle_stored(std::uint64_t ticket) {
-  if (pending_ticket_ != ticket) return;
-  pending_ticket_.reset();
-  for (const RecordPtr& lease : std::exchange(unannounced_, {}))
-    replicator_.announce(*lease, self_.id);
-  for (const Id& peer : std::exchange(awaiting_receipt_, {})) {
-    if (const Session* session = find(peer)) wake(*session);
+  if (pending_ticket_ <= ticket) pending_ticket_.reset();
+  release_through(ticket);
+  std::erase_if(confirmation_tickets_, [&](const auto& entry) {
+    if (entry.second > ticket) return false;
+    if (const Session* session = find(entry.first)) wake(*session);
+    return true;
+  });
+}
+
+// A full disk must not keep a revocation from spreading, or let the members' leases run out. The
+// lease of a new node is retracted instead.
+void RecordService::handle_store_failed(std::uint64_t ticket) { release_through(ticket); }
+
+void RecordService::release_through(std::uint64_t ticket) {
+  while (!withheld_.empty() && withheld_.begin()->first <= ticket) {
+    const RecordPtr record = withheld_.extract(withheld_.begin()).mapped();
+    replicator_.release(record->hash);
+    if (!record->is_administrative()) replicator_.announce(*record, self_.id);
   }
+  while (!held_frames_.empty() && held_frames_.begin()->first <= ticket) {
+    const HeldFrame frame = held_frames_.extract(held_frames_.begin()).mapped();
+    if (Session* session = find(frame.peer)) send_frame(*session, frame.type, frame.list);
+  }
+  const auto has_ended = [&](const auto& entry) { return entry.second <= ticket; };
+  if (std::erase_if(departure_tickets_, has_ended) > 0) has_departures_ = true;
+  if (location_ticket_ <= ticket) location_ticket_.reset();
 }
 
 // --- Completeness
@@ -307,6 +344,7 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
   const Id peer = *session.id;
   authority_.set_wall(wall(now));
   const bool was_delivered = is_delivered();
+  const std::size_t unconfirmed_before = replicator_.unconfirmed(peer);
   const bool had_request = replicator_.has_request(peer);
   for (const records::Hash& hash : replicator_.handle_message(now, peer, body))
     undelivered_.erase(hash);
@@ -323,7 +361,8 @@ void RecordService::handle_message(Instant now, Session& session, ConstBytes bod
   // Replayed leases that have expired must not fill this hub's quota.
   if (authority_.set().usage(self_.identity_key).count > records::kHubQuota.count / 2)
     next_expiry_ = std::min(next_expiry_, now + 1s);
-  if (config_.hub && pending_ticket_) awaiting_receipt_.insert(peer);
+  if (pending_ticket_ && replicator_.unconfirmed(peer) > unconfirmed_before)
+    confirmation_tickets_[peer] = *pending_ticket_;
   if (peer.is_hub() && replicator_.is_synced(peer)) is_new_ = false;
   if (loss_ != PolicyLoss::kNone) update_completeness();
   if (!was_delivered && is_delivered()) emit(RecordsDelivered{});
@@ -354,8 +393,9 @@ void RecordService::pump(Instant now, Session& session) {
   if (!session.id || !session.is_ready() || !session.has_streams() || !is_worth_syncing(session))
     return;
   // A hub that has lost records must not tell others that they are up to date.
-  const records::Replicator::Status status{.is_durable = !pending_ticket_,
-                                           .is_complete = loss_ == PolicyLoss::kNone};
+  const records::Replicator::Status status{
+      .is_durable = !confirmation_tickets_.contains(*session.id),
+      .is_complete = loss_ == PolicyLoss::kNone};
   while (SessionTable::control_outstanding(session) < kRecordBacklogBytes) {
     const auto message = replicator_.poll_message(now, *session.id, status);
     if (!message) return;
@@ -439,6 +479,12 @@ void RecordService::handle_proof(Instant now, Session& session, ConstBytes body)
 
 void RecordService::send_frame(Session& session, wire::FrameType type,
                                std::span<const RecordPtr> list) {
+  if (std::ranges::any_of(list, [&](const RecordPtr& record) { return is_withheld(record); })) {
+    if (held_frames_.size() >= kHeldFramesMax) return out_.count_drop(DropReason::kReplyQueueFull);
+    held_frames_.emplace(withheld_.rbegin()->first,
+                         HeldFrame{session.handle, type, {list.begin(), list.end()}});
+    return;
+  }
   std::array<std::byte, kFrameBytesMax> frame;
   sessions_.push_long_frame(session, ConstBytes(frame).first(wire::write_frame(
                                          type, records::encode_records(list), frame)));

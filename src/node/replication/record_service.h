@@ -3,6 +3,9 @@
 // Authenticated sessions run the replicator over their control streams. Two nodes that reject each
 // other's certificates have no such stream, so they send the records that could settle the matter
 // in PROOF frames.
+//
+// A record takes effect on this node at once. If this node has signed it, it is sent only once its
+// commit has ended, because a signer that forgets a record in a crash would contradict it.
 #pragma once
 #include "node/common/levels.h"
 #include "node/common/persistent_state.h"
@@ -50,10 +53,18 @@ class RecordService : Component {
   // Adds records that arrived outside the replicator, up to the first forged one. Returns true if
   // any is new.
   bool merge(std::span<const records::RecordPtr> list);
-  // Withdraws a lease that could not be stored. This node's leases are sent only once they are.
+  // Withdraws a lease that could not be stored.
   void retract(const records::Hash& lease);
   // The ticket after which all records are on disk, or nullopt if they are.
   std::optional<std::uint64_t> pending_ticket() const { return pending_ticket_; }
+  // Whether the commit of a record that this node has signed has yet to succeed or fail.
+  bool is_withheld(const records::RecordPtr& record) const {
+    return replicator_.is_withheld(record->hash);
+  }
+  // Likewise for a node's departure on a hub, whose rejection would acknowledge it.
+  bool is_storing_departure(const Id& id) const { return departure_tickets_.contains(id); }
+  // Likewise for the location of the key-value store.
+  bool is_storing_location() const { return location_ticket_.has_value(); }
   RecordChanges take_changes(Instant now);
 
   // --- State
@@ -102,11 +113,12 @@ class RecordService : Component {
   bool is_admin_node() const { return authority_.admin_key_of(self_.id) != nullptr; }
   void send_proof(Instant now, Session& session);
   void handle_proof(Instant now, Session& session, ConstBytes body);
-  // `list` must fit kFrameRecordsBytes.
+  // `list` must fit kFrameRecordsBytes. The frame waits while any of its records is withheld.
   void send_frame(Session& session, wire::FrameType type, std::span<const records::RecordPtr> list);
 
   // --- Driver
   void handle_stored(std::uint64_t ticket);
+  void handle_store_failed(std::uint64_t ticket);
   // Call when Settings::ignore_unreadable may have changed.
   void check_unreadable();
   void sync_all() { replicator_.sync_all(); }
@@ -114,7 +126,15 @@ class RecordService : Component {
   std::optional<Instant> next_timeout() const;
 
  private:
+  struct HeldFrame {
+    wireguard::PeerHandle peer;
+    wire::FrameType type;
+    std::vector<records::RecordPtr> list;
+  };
+
   void commit(const Id& source);
+  void distribute(const records::RecordPtr& record, const Id& source, std::uint64_t ticket);
+  void release_through(std::uint64_t ticket);
   void log(const records::Record& record);
   std::size_t count_synced_hubs() const;
   void update_completeness();
@@ -127,8 +147,11 @@ class RecordService : Component {
   records::Collector collector_;
   RecordChanges changes_;
   std::optional<std::uint64_t> pending_ticket_;
-  std::vector<records::RecordPtr> unannounced_;  // own leases that are not yet stored
-  std::set<Id> awaiting_receipt_;
+  std::map<std::uint64_t, records::RecordPtr> withheld_;  // by ticket
+  std::multimap<std::uint64_t, HeldFrame> held_frames_;   // by ticket
+  std::map<Id, std::uint64_t> confirmation_tickets_;      // what each peer's STORED waits for
+  std::map<Id, std::uint64_t> departure_tickets_;
+  std::optional<std::uint64_t> location_ticket_;
   std::set<records::Hash> undelivered_;
   std::map<Id, std::pair<records::SetDigest, int>> mismatches_;  // consecutive equal heartbeats
   PolicyLoss loss_ = PolicyLoss::kNone;

@@ -38,6 +38,8 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   void handle_renew(Instant now, Session& session);
 
   bool is_allowed(const Id& id) const override;
+  // A departing node erases its identity once it is rejected, so that must wait for the commit.
+  bool may_send_rejection(const Id& id) const { return !records_.is_storing_departure(id); }
   std::optional<Rejection> check_allowlist(const Session& session, const PeerRecord& record) const;
 
   void report_rejection(Instant now, Session& session, const Rejection& reason) override;

@@ -100,7 +100,7 @@ void Evictor::evict_disallowed(Instant now) {
 // heartbeats.
 void Evictor::send_final_rejection(Instant now, Session& session, RejectCode code,
                                    std::string_view text) {
-  if (!hub_.is_registered(*session.id)) return;
+  if (!hub_.is_registered(*session.id) || !admission_.may_send_rejection(*session.id)) return;
   packets_.send_immediately(now, session, wire::Rejected{wire::FrameType::kHello, code, text});
 }
 

@@ -39,6 +39,10 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
   }
   if (!record) {
     const Rejection& reason = record.error();
+    if (reason.code == RejectCode::kRevoked) {
+      const auto certificate = records::parse_certificate(hello->chain);
+      if (certificate && !admission_.may_send_rejection(certificate->id())) return;
+    }
     session.has_genuine_certificate |= reason.code == RejectCode::kRevoked ||
                                        reason.code == RejectCode::kUnconfirmed ||
                                        reason.code == RejectCode::kCertificateExpired;

@@ -88,6 +88,17 @@ void Replicator::announce(const Record& record, const Id& source) {
   std::ranges::for_each(keepers, offer);
 }
 
+void Replicator::release(const Hash& hash) {
+  withheld_.erase(hash);
+  ready_.merge(std::exchange(awaiting_release_, {}));
+}
+
+std::size_t Replicator::unconfirmed(const Id& peer) const {
+  const auto found = links_.find(peer);
+  if (found == links_.end() || !found->second.work) return 0;
+  return found->second.work->receipts.hashes.size();
+}
+
 // --- Receiving
 
 std::vector<Hash> Replicator::handle_message(Instant now, const Id& peer, ConstBytes bytes) {
@@ -252,18 +263,26 @@ bool Replicator::answer_sync(Instant now, const Id& peer, Link& link) {
   return scope == request.scope;
 }
 
-message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& queue) const {
+message::Transfer Replicator::next_transfer(Instant now, const Id& peer, Queue& queue) {
   message::Transfer out;
   const Audience scope = scope_with(peer);
+  std::vector<Hash> skipped;
+  std::set<Hash> seen;  // a peer may have asked for a record many times
   for (std::size_t size = 0; !queue.hashes.empty() && size < kTransferBytes;
        queue.hashes.pop_front()) {
     const RecordSet::Entry* entry = authority_.set().find(queue.hashes.front());
     if (!entry || entry->audience > scope) continue;
+    if (const Hash& hash = queue.hashes.front(); is_withheld(hash)) {
+      if (seen.insert(hash).second) skipped.push_back(hash);
+      continue;
+    }
     size += entry->record->size;
     out.items.push_back({entry->record->bytes(), std::nullopt});
     if (entry->signed_at && now - *entry->signed_at < acl::kRollbackSecondsMax * 1s)
       out.items.back().age_ms = static_cast<std::uint32_t>((now - *entry->signed_at) / 1ms);
   }
+  queue.hashes.insert(queue.hashes.begin(), skipped.begin(), skipped.end());
+  if (!skipped.empty()) awaiting_release_.insert(peer);
   out.is_last = queue.hashes.empty() && std::exchange(queue.ends_sync, false);
   return out;
 }
@@ -274,7 +293,10 @@ std::optional<message::Message> Replicator::next_message(Instant now, const Id& 
   const bool may_answer =
       link.pending().request && (status.is_complete || !link.pending().request->has_lost_records);
   if (may_answer && !answer_sync(now, peer, link)) return message::Narrowed{};
-  if (link.pending().transfers.is_due()) return next_transfer(now, peer, link.pending().transfers);
+  if (link.pending().transfers.is_due()) {
+    message::Transfer transfer = next_transfer(now, peer, link.pending().transfers);
+    if (!transfer.items.empty() || transfer.is_last) return transfer;
+  }
   if (link.pending().wants.is_due()) return message::Want{link.pending().wants.take()};
   if (may_start_sync(now, peer, link)) {
     deferred_syncs_.stop(peer);

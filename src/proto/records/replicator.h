@@ -58,7 +58,7 @@ using Message = std::variant<Sync, Have, Want, Transfer, Stored, Narrowed>;
 class Replicator {
  public:
   struct Status {
-    bool is_durable = true;   // the set is on disk; otherwise receipts are withheld
+    bool is_durable = true;   // the peer's records are on disk; otherwise STORED is withheld
     bool is_complete = true;  // two nodes that have lost records must not reassure each other
   };
 
@@ -83,6 +83,13 @@ class Replicator {
   }
   // Offers a new record to its audience, except to `source`. That is this node for its own records.
   void announce(const Record& record, const Id& source);
+  // A record is not sent between these two calls. Others overtake it, but a sync that includes it
+  // does not end.
+  void withhold(const Hash& hash) { withheld_.insert(hash); }
+  void release(const Hash& hash);
+  bool is_withheld(const Hash& hash) const { return withheld_.contains(hash); }
+  // The number of records from `peer` that await a STORED message.
+  std::size_t unconfirmed(const Id& peer) const;
 
   // Returns the records for which the message is a hub's receipt.
   std::vector<Hash> handle_message(Instant now, const Id& peer, ConstBytes bytes);
@@ -144,7 +151,7 @@ class Replicator {
   void handle_transfer(Instant now, const Id& peer, Link& link, const message::Transfer& transfer);
   static void finish_sync(Link& link);
   bool answer_sync(Instant now, const Id& peer, Link& link);
-  message::Transfer next_transfer(Instant now, const Id& peer, Queue& queue) const;
+  message::Transfer next_transfer(Instant now, const Id& peer, Queue& queue);
   std::optional<message::Message> next_message(Instant now, const Id& peer, Link& link,
                                                const Status& status);
 
@@ -154,6 +161,8 @@ class Replicator {
   std::map<Id, Link> links_;
   Drops drops_;
   std::set<Id> ready_;
+  std::set<Hash> withheld_;
+  std::set<Id> awaiting_release_;
   DeadlineQueue<Id> deferred_syncs_;
 };
 
