@@ -108,7 +108,6 @@ class Daemon {
   // Flushes the node's pending datagrams and events. Required after calling the node from outside
   // an event handler.
   void pump() { engine_.pump(); }
-  Result<void, Error> flush_state() { return engine_.flush_state(); }
 
  private:
   Result<void, Error> open_tun();
@@ -185,6 +184,7 @@ class Daemon {
   std::optional<NameApplier> name_applier_;  // belongs to name_reconciler_'s thread
   std::unique_ptr<NamePublisher> names_;     // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;                // publish_names() is pending
+  ByteVector short_names_;                   // as in the database
   std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;

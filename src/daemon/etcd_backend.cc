@@ -97,6 +97,16 @@ void EtcdBackend::handle_observation(const etcd::Observation& seen) {
   const Instant now = io::now();
   node::ElectionManager& election = engine_.node().election_manager();
   election.reserve_fence(seen.high_water);
+  // The first token, or one after a jump, may exceed the bound on disk. If this hub used it and
+  // crashed, a restored etcd could repeat it. A failed write does not keep a hub from leading.
+  if (deferred_ || seen.high_water > saved_bound_) {
+    if (std::exchange(deferred_, seen)) return;
+    const raft::Fence bound = std::max(election.reserved_fence(), seen.high_water);
+    return engine_.flush_state([this, bound](const auto&) {
+      saved_bound_ = bound;
+      handle_observation(*std::exchange(deferred_, std::nullopt));
+    });
+  }
   election.set_external_leader(now, {*Id::parse(seen.master), seen.fence}, seen.valid_until);
   engine_.node().locks().handle_confirmation(now, {.sent_at = seen.sent_at, .token = seen.token});
 }

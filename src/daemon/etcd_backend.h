@@ -27,6 +27,8 @@ class EtcdBackend {
   void handle_observation(const etcd::Observation& seen);
 
   runtime::Engine& engine_;
+  raft::Fence saved_bound_ = 0;  // the reserved fence as of the last commit that was awaited
+  std::optional<etcd::Observation> deferred_;  // the latest, during such a commit
   std::optional<etcd::Client> client_;
 };
 

@@ -25,7 +25,7 @@ ginnel_module(runtime_engine
     engine/engine_tcp.cc engine/forwarded_port.cc engine/host_network.cc
     engine/advertised_endpoints.cc engine/beacon_socket.cc engine/search_sockets.cc
     engine/uplinks.cc engine/hub_resolver.cc engine/network_watch.cc engine/state_writer.cc
-    kv/backend.cc kv/driver.cc kv/sqlite_storage.cc
+    engine/disk_worker.cc kv/backend.cc kv/driver.cc kv/sqlite_storage.cc
   DEPS ginnel_node ginnel_runtime_host ginnel_runtime_tcp_transport)
 target_compile_definitions(ginnel_runtime_engine PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
@@ -39,6 +39,8 @@ ginnel_module(runtime_host COLD
 
 ginnel_test(disk_faults_test SOURCES disk_faults_test.cc kv/sqlite_storage_test.cc
   DEPS ginnel_node_testing ginnel_runtime)
+ginnel_test(slow_disk_test SOURCES slow_disk_test.cc
+  DEPS ginnel_node_testing ginnel_runtime ginnel_crypto_memo)
 
 foreach(module admin config doc gossip status tcp_transport)
   add_subdirectory(${module})

@@ -130,17 +130,19 @@ class DiskFaults : public node::NodeTest {
 
   // Persists the hub's state as the engine does.
   void connect_state_writer() {
-    writer_.emplace([this](const store::Records& changed) { return database().commit(changed); });
+    writer_.emplace();
     hub_->store = [this](const node::StoreRequest& request) { writer_->stage(request); };
     hub_->host->pump = [this, drain_hub = hub_->host->pump](Instant now) {
       for (;; commit()) {
         const auto next = drain_hub(now);
-        if (!writer_->has_staged()) return next;
+        if (!writer_->is_due()) return next;
       }
     };
   }
   void commit() {
-    const StateWriter::Outcome outcome = writer_->commit();
+    writer_->retry();
+    if (!writer_->is_due()) return;
+    const auto outcome = writer_->finish_commit(database().commit(writer_->start_commit()));
     for (const std::uint64_t ticket : outcome.durable) hub_->node->handle_stored(ticket);
     for (const std::uint64_t ticket : outcome.failed) hub_->node->handle_store_failed(ticket);
   }
@@ -303,7 +305,7 @@ TEST_F(DiskFaults, CorruptRecordIsReportedAndWithheld) {
   ASSERT_TRUE(database().commit(loaded.repairs));
   EXPECT_EQ(load()->state.election_status, node::RecordStatus::kCorrupt);
   writer_->stage({"election", election, 0});
-  writer_->commit();
+  writer_->finish_commit(database().commit(writer_->start_commit()));
   EXPECT_EQ(load()->state.election_status, node::RecordStatus::kIntact);
   EXPECT_EQ(node::read_policy_loss(load()->state.policy_loss), node::PolicyLoss::kRules);
 }

@@ -101,7 +101,7 @@ struct AdminCaller {
           if (!list) return second.done(Fail(list.error()));
           second.post("/v1/admin/publish", &AdminApi::publish, *list);
         };
-    first.post("/v1/admin/add", &AdminApi::prepare<admin::add_key>,
+    first.post("/v1/admin/add", &AdminApi::create_key<admin::add_key>,
                doc::AddKeyRequest{x.options.name});
   }
 

@@ -172,8 +172,8 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"GET", "/v1/admins", kAdmin, list<admin::list_admins>, kUnlogged},
       {"GET", "/v1/audit", kAdmin, list<admin::list_audit>, kUnlogged},
       {"GET", "/v1/audit/all", kAdmin, list<admin::list_full_audit>, kUnlogged},
-      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::prepare<admin::add_key>>},
-      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::prepare<admin::rotate_key>>},
+      {"POST", "/v1/admin/add", kAdmin, administer<&AdminApi::create_key<admin::add_key>>},
+      {"POST", "/v1/admin/rotate", kAdmin, administer<&AdminApi::create_key<admin::rotate_key>>},
       {"POST", "/v1/admin/remove", kAdmin, administer<&AdminApi::prepare<admin::remove_key>>},
       {"POST", "/v1/admin/publish", kAdmin, administer<&AdminApi::publish>},
 

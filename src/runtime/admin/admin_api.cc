@@ -52,7 +52,31 @@ void AdminApi::list(Step step, Done done) {
   start({.steps = {std::move(step)}, .done = std::move(done), .retry_timeout = kListingTimeout});
 }
 
+void AdminApi::save_key(const std::function<Result<NewKey, Error>()>& create, const Done& done) {
+  const auto save = std::make_shared<runtime::DiskWorker::Job>();
+  const Step step = [create, save]() -> Response {
+    const auto key = create();
+    if (!key) return Fail(key.error());
+    *save = key->save;
+    return doc::encode(key->request);
+  };
+  const Done on_created = [this, save, done](const Response& request) {
+    if (!request) return done(request);
+    ++unsaved_keys_;
+    engine_.disk().run(*save, [this, request, done](const Result<void, Error>& saved) {
+      --unsaved_keys_;
+      done(saved ? request : Response(Fail(saved.error())));
+    });
+  };
+  start({{step}, on_created});
+}
+
 void AdminApi::publish(const json& body, const Done& done) {
+  // The key that these records appoint may be about to be overwritten by a later request.
+  const Step await_key = [this]() -> Response {
+    if (unsaved_keys_ == 0) return std::string();
+    return Fail(Error{Errc::kWouldBlock, "another `admin add` is in progress", "try again"});
+  };
   const Step await_history = [this]() -> Response {
     if (node_.is_hub() || !has_key() || node_.replication().is_synced_with_a_hub())
       return std::string();
@@ -60,7 +84,7 @@ void AdminApi::publish(const json& body, const Done& done) {
                       "the change is saved here, but no hub has sent the network's history yet",
                       "ginnel hubs"});
   };
-  start({{make_step(publish_root_records, engine_, body), await_history},
+  start({{await_key, make_step(publish_root_records, engine_, body), await_history},
          done,
          kRootDeliveryTimeout});
 }
@@ -117,7 +141,23 @@ void AdminApi::resume(Job job) {
   waiting_.push_back(std::move(job));
 }
 
+void AdminApi::start_saving(Job& job) {
+  job.saved = std::make_shared<std::optional<Result<void, Error>>>();
+  engine_.flush_state([this, saved = job.saved](const Result<void, Error>& result) {
+    update_key_files(engine_, [this, saved, result] {
+      *saved = result;
+      engine_.loop().set(alarm_, io::now());
+    });
+  });
+}
+
 std::optional<Response> AdminApi::advance(Job& job) {
+  if (job.saved) {
+    if (!job.saved->has_value()) return std::nullopt;
+    const Result<void, Error> saved = **std::exchange(job.saved, nullptr);
+    if (!saved) return Response(Fail(saved.error()));
+    job.since = io::now();
+  }
   const node::RecordService& records = node_.replication();
   while (!job.awaits_delivery || records.is_delivered()) {
     if (job.steps.empty()) return Response(job.result);
@@ -133,9 +173,11 @@ std::optional<Response> AdminApi::advance(Job& job) {
     if (job.result.empty()) job.result = *response;
     job.since = io::now();
     job.awaits_delivery = records.pending_ticket() != ticket;
-    if (!job.awaits_delivery) continue;
-    if (auto saved = engine_.flush_state(); !saved) return Response(Fail(saved.error()));
-    update_key_files(engine_);
+    // A repeated command may find that its change is made, but not yet committed.
+    const bool may_be_repeat = job.key && ticket && !engine_.disk_error();
+    if (!job.awaits_delivery && !may_be_repeat) continue;
+    start_saving(job);
+    return std::nullopt;
   }
   Instant progress = job.since;
   for (const auto& [hub, membership] : node_.authority().hubs())

@@ -35,6 +35,12 @@ inline auto respond_to(const local_api::Responder& responder) {
   };
 }
 
+// A request for the root key that must not leave before the new admin key is on disk.
+struct NewKey {
+  doc::RootMessage request;
+  runtime::DiskWorker::Job save;
+};
+
 class AdminApi {
  public:
   using Step = std::function<Response()>;
@@ -74,6 +80,11 @@ class AdminApi {
   void prepare(const json& body, const Done& done) {
     start({{make_step(kCall, engine_, body)}, done});
   }
+  // The same for one that returns a NewKey.
+  template <auto kCall>
+  void create_key(const json& body, const Done& done) {
+    save_key(bind_request(kCall, engine_, body), done);
+  }
   // Publishes what the root key has signed.
   void publish(const json& body, const Done& done);
   // Sends one operation of a move to a key-value store.
@@ -96,6 +107,8 @@ class AdminApi {
     Nanoseconds retry_timeout = 5s;
     std::optional<records::SigningKey> key{};
     std::string result{};
+    // Set while the job waits for the disk, and shared with the callback that fills it.
+    std::shared_ptr<std::optional<Result<void, Error>>> saved{};
     bool awaits_delivery = false;
     Instant since{};  // the start of the current wait
   };
@@ -109,13 +122,18 @@ class AdminApi {
   static Response encoded(const Result<void, Error>& result) { return to_response(result); }
 
   template <class Output, class Host, class Request>
-  static Step make_step(Output (*call)(Host&, const Request&), Host& host, const json& body) {
-    return [call, &host, request = doc::decode_request<Request>(body)]() -> Response {
+  static auto bind_request(Output (*call)(Host&, const Request&), Host& host, const json& body) {
+    return [call, &host, request = doc::decode_request<Request>(body)]() -> Output {
       if (!request) return Fail(request.error());
-      return encoded(call(host, *request));
+      return call(host, *request);
     };
   }
+  static Step make_step(auto call, auto& host, const json& body) {
+    return [bound = bind_request(call, host, body)] { return encoded(bound()); };
+  }
 
+  void save_key(const std::function<Result<NewKey, Error>()>& create, const Done& done);
+  void start_saving(Job& job);
   void compact();
   void start(Job job);
   void resume(Job job);
@@ -129,6 +147,7 @@ class AdminApi {
   std::list<Job> waiting_;
   std::map<std::uint64_t, Done> transfers_;  // by call
   std::uint64_t last_transfer_ = 0;
+  std::size_t unsaved_keys_ = 0;
 };
 
 }  // namespace ginnel::admin

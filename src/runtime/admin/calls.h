@@ -48,10 +48,9 @@ Result<doc::PolicyChange, Error> rollback_policy(node::Node& node,
 
 // --- Admin keys (key_commands.cc). The first three change nothing: the caller signs their request
 // with sign_request(), and passes the result to publish_root_records().
-Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
-                                        const doc::WithCredentials<doc::AddKeyRequest>& call);
-Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
-                                           const doc::Credentials& credentials);
+Result<NewKey, Error> add_key(runtime::Engine& engine,
+                              const doc::WithCredentials<doc::AddKeyRequest>& call);
+Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials& credentials);
 Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
                                           const doc::RemoveKeyRequest& request);
 // Runs in the caller's process. Fails like node::sign_as_root(), or with kVersion.
@@ -64,8 +63,8 @@ bool is_removal_as_shown(const doc::RootMessage& message, const doc::AdminKey& s
 // Returns the key that was appointed, or else the one that was removed.
 Result<doc::AdminKey, Error> publish_root_records(runtime::Engine& engine,
                                                   const doc::RootMessage& message);
-// Erases a key that was removed, and installs one that was appointed.
-void update_key_files(runtime::Engine& engine);
+// Erases a key that was removed, and installs one that was appointed, in the background.
+void update_key_files(runtime::Engine& engine, const std::function<void()>& done = [] {});
 // Returns nullopt if there is no file. Fails like SigningKeyFile::read().
 Result<std::optional<store::SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine);
 // Returns this node's admin key if it can sign.

@@ -26,30 +26,57 @@ Result<doc::RootMessage, Error> to_message(const Result<node::RootRequest, Error
   return doc::RootMessage{.request = crypto::to_base64(records::encode(*request))};
 }
 
-Result<node::RootRequest, Error> prepare_new_key(runtime::Engine& engine, const std::string& name,
-                                                 std::string_view passphrase) {
-  const store::StateStore& store = engine.startup_state().store;
-  if (store.is_discarding())
-    return Fail(
-        Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
-  if (engine.disk_error()) return Fail(*engine.disk_error());
-  auto rng = runtime::kernel_rng();
-  if (!rng) return Fail(rng.error());
-  const auto secret = records::SigningKey::generate(*rng);
-  auto request =
-      engine.node().admin_keys().request_appointment(crypto::derive_public_key(secret), name);
-  if (!request) return request;
-  if (auto saved = SigningKeyFile::write(store.directory() / kNextAdminKeyFile, secret, passphrase);
-      !saved)
-    return Fail(saved.error());
-  return request;
-}
-
 // The new key, once it is appointed.
 std::optional<SigningKeyFile> read_appointed_key(runtime::Engine& engine) {
   auto next = SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
   if (!next || !engine.node().authority().is_admin(next->public_key())) return std::nullopt;
   return *std::move(next);
+}
+
+// `replaced` is the removal of the old key, if this is a rotation.
+Result<NewKey, Error> prepare_new_key(runtime::Engine& engine, const std::string& name,
+                                      const std::string& passphrase,
+                                      const node::RemovalPlan* replaced = nullptr) {
+  const store::StateStore& store = engine.startup_state().store;
+  if (store.is_discarding())
+    return Fail(
+        Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
+  if (engine.disk_error()) return Fail(*engine.disk_error());
+  if (read_appointed_key(engine))
+    return Fail(Error{Errc::kWouldBlock, "the previous admin key is still being installed",
+                      "try again, or run `ginnel doctor`"});
+  auto rng = runtime::kernel_rng();
+  if (!rng) return Fail(rng.error());
+  // Shared, because a job must be copyable.
+  const auto secret = std::make_shared<records::SigningKey>(records::SigningKey::generate(*rng));
+  node::AdminKeys& keys = engine.node().admin_keys();
+  auto request = keys.request_appointment(crypto::derive_public_key(*secret), name);
+  if (request && replaced) request = keys.request_removal(*replaced, *request);
+  const auto message = to_message(request);
+  if (!message) return Fail(message.error());
+  return NewKey{*message, [path = store.directory() / kNextAdminKeyFile, secret, passphrase] {
+                  return SigningKeyFile::write(path, *secret, passphrase);
+                }};
+}
+
+std::optional<records::Key> public_key_in(const std::filesystem::path& path) {
+  const auto file = SigningKeyFile::read(path);
+  return file ? std::optional(file->public_key()) : std::nullopt;
+}
+
+struct KeyFileChange {
+  std::optional<records::Key> removed;
+  std::optional<records::Key> appointed;
+};
+
+// Runs on the disk worker, where an earlier job may have changed the files.
+Result<void, Error> change_key_files(const store::StateStore& store, const KeyFileChange& change) {
+  const auto path = store.directory() / store::kAdminKeyFile;
+  const auto next = store.directory() / kNextAdminKeyFile;
+  if (change.removed && public_key_in(path) == change.removed)
+    (void)store.erase(store::kAdminKeyFile);
+  if (change.appointed && public_key_in(next) == change.appointed) io::rename_file(next, path);
+  return {};
 }
 
 // A set that lacks the voided records has the same members as one with the removal.
@@ -153,16 +180,20 @@ Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange&
 }  // namespace
 
 // A failure is retried at the next start or command. Until then, `doctor` reports the file.
-void update_key_files(runtime::Engine& engine) {
+void update_key_files(runtime::Engine& engine, const std::function<void()>& done) {
   const store::StateStore& store = engine.startup_state().store;
-  if (store.is_discarding()) return;
-  const bool has_next = read_appointed_key(engine).has_value();
-  if (has_next && engine.disk_error()) return;  // the rotation is not stored yet
-  const auto path = store.directory() / store::kAdminKeyFile;
-  const auto file = SigningKeyFile::read(path);
-  if (file && engine.node().authority().current<records::Removal>(file->public_key()))
-    (void)store.erase(store::kAdminKeyFile);
-  if (has_next) io::rename_file(store.directory() / kNextAdminKeyFile, path);
+  if (store.is_discarding()) return done();
+  KeyFileChange change;
+  const auto current = public_key_in(store.directory() / store::kAdminKeyFile);
+  if (current && engine.node().authority().current<records::Removal>(*current))
+    change.removed = current;
+  if (const auto next = read_appointed_key(engine)) change.appointed = next->public_key();
+  if (!change.removed && !change.appointed) return done();
+  engine.flush_state([&engine, store, change, done](const Result<void, Error>& saved) {
+    if (change.appointed && !saved) return done();  // the rotation is not stored yet
+    engine.disk().run([store, change] { return change_key_files(store, change); },
+                      [done](const auto&) { done(); });
+  });
 }
 
 Result<std::optional<SigningKeyFile>, Error> read_admin_key(runtime::Engine& engine) {
@@ -188,8 +219,8 @@ std::optional<SigningKeyFile> active_admin_key(runtime::Engine& engine) {
   return *std::move(file);
 }
 
-Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
-                                        const doc::WithCredentials<doc::AddKeyRequest>& call) {
+Result<NewKey, Error> add_key(runtime::Engine& engine,
+                              const doc::WithCredentials<doc::AddKeyRequest>& call) {
   const auto& [request, credentials] = call;
   node::Node& node = engine.node();
   if (active_admin_key(engine))
@@ -199,11 +230,10 @@ Result<doc::RootMessage, Error> add_key(runtime::Engine& engine,
   std::string name = request.name;
   if (name.empty()) name = node.self().name;
   if (auto unused = check_key_name(node, name); !unused) return Fail(unused.error());
-  return to_message(prepare_new_key(engine, name, credentials.new_passphrase.value_or("")));
+  return prepare_new_key(engine, name, credentials.new_passphrase.value_or(""));
 }
 
-Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
-                                           const doc::Credentials& credentials) {
+Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials& credentials) {
   node::Node& node = engine.node();
   const auto old = active_admin_key(engine);
   if (!old)
@@ -232,9 +262,7 @@ Result<doc::RootMessage, Error> rotate_key(runtime::Engine& engine,
 
   const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
   if (const auto key = old->unlock(passphrase); !key) return Fail(key.error());
-  const auto request =
-      prepare_new_key(engine, name, credentials.new_passphrase.value_or(passphrase));
-  return to_message(request ? node.admin_keys().request_removal(*plan, *request) : request);
+  return prepare_new_key(engine, name, credentials.new_passphrase.value_or(passphrase), &*plan);
 }
 
 Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,

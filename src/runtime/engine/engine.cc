@@ -28,8 +28,8 @@ constexpr Nanoseconds kGoodbyeLinger = 60ms;
 constexpr std::string_view kPortState = "port";
 constexpr std::string_view kEpochState = "epoch";
 constexpr Nanoseconds kWriteRetryInterval = 10s;
-// Waiting for a locked database blocks the event loop, so it must be much shorter than a lock
-// lease.
+// With Threads::kNone, waiting for a locked database blocks the event loop, so it must be much
+// shorter than a lock lease.
 constexpr int kCommitBusyTimeoutMs = 1000;
 
 std::optional<std::uint64_t> load_u64(const store::StateStore& store, std::string_view name) {
@@ -66,13 +66,15 @@ Engine::Engine(StartupState startup_state, Threads threads, std::size_t default_
       resolver_mode_(threads == Threads::kNone ? HubResolver::Mode::kInline
                                                : HubResolver::Mode::kThread) {}
 
-Engine::~Engine() = default;
+Engine::~Engine() {
+  if (disk_) commit_and_wait();
+}
 
 Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_bound) {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   loop_ = *std::move(loop);
-  write_alarm_ = loop_->add_alarm([this] { commit_state(); });
+  write_alarm_ = loop_->add_alarm([this] { writer_.retry(); });
   if (auto result = open_main_socket(); !result) return result;
   if (auto result = open_probe_socket(); !result) return result;
   if (auto result = open_search_sockets(); !result) return result;
@@ -262,7 +264,13 @@ Result<void, Error> Engine::open_core() {
   node_ = std::make_unique<node::Node>(core_config(), own_identity(), *stored, next_epoch(),
                                        Rng(*key), io::now(), io::wall());
   beacons_.emplace(*loop_, batch_, node_->lan_discovery());
-  commit_state();  // the epoch must be durable before it is sent
+  store::Identity& own = startup_state_.identity;
+  saved_identity_ = {own.identity.clone(), std::move(own.session), own.enrollment};
+  const bool is_inline = resolver_mode_ == HubResolver::Mode::kInline;
+  disk_.emplace(*loop_, is_inline ? DiskWorker::Mode::kInline : DiskWorker::Mode::kThread);
+  // The epoch must be durable before it is sent.
+  commit_result_ = write_state(writer_.start_commit(), kCommitBusyTimeoutMs);
+  finish_commit();
   node_->access().set_local_rules(config().allow);
   if (node::KvServer* server = node_->kv().server()) {
     kv_driver_ = std::make_unique<kv::Driver>(*loop_, *server, startup_state_.store.directory());
@@ -288,6 +296,8 @@ void Engine::run() {
   pump();
   const io::DisallowBlocking control_thread;
   loop_->run();
+  const io::AllowBlocking stopped;  // the node carries no more traffic
+  commit_and_wait();
 }
 
 void Engine::receive(io::UdpSocket& socket, PathId path) {
@@ -329,16 +339,15 @@ void Engine::pump() {
       more = true;
     });
     if (loop_->is_forked()) return;
-    if (writer_.has_staged()) {
-      commit_state();
-      more = true;
-    }
     while (const auto command = node_->transports().poll_command()) {
       if (tcp_transport_) tcp_transport_->execute(*command);
       more = true;
     }
   }
-  if (kv_driver_) kv_driver_->pump();
+  // The core holds back whatever depends on a commit, so its other output need not wait.
+  if (writer_.is_due()) start_commit();
+  // A hub that exports its store, and then forgets the move in a crash, would serve it again.
+  if (kv_driver_ && !node_->replication().is_storing_location()) kv_driver_->pump();
   // Publish before sending, so that the receiving thread knows a new key pair before the peer uses
   // it.
   if (plane_) plane_->publish();
@@ -368,7 +377,7 @@ void Engine::handle(node::Event event) {
 
 // `bytes` is the secret key followed by its certificate chain.
 Result<void, Error> Engine::store_rotation(ConstBytes bytes) {
-  store::Identity& own = startup_state_.identity;
+  store::Identity& own = saved_identity_;
   auto session = std::exchange(
       own.session, crypto::SessionSecret::from(bytes.first(crypto::kKeyBytes))->clone());
   auto chain = std::exchange(own.enrollment.chain, to_vector(bytes.subspan(crypto::kKeyBytes)));
@@ -380,7 +389,7 @@ Result<void, Error> Engine::store_rotation(ConstBytes bytes) {
 }
 
 Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
-  store::Identity& own = startup_state_.identity;
+  store::Identity& own = saved_identity_;
   const auto chain = records::parse_certificate(bytes);
   // A retried write is stale if the key was rotated in the meantime.
   if (!chain || chain->session != crypto::derive_public_key(own.session)) return {};
@@ -389,11 +398,10 @@ Result<void, Error> Engine::store_certificate(ConstBytes bytes) {
 }
 
 // The key and the certificate belong to the identity, which is not in the database.
-Result<void, Error> Engine::write_state(store::Records records) {
+Result<void, Error> Engine::write_state(store::Records records, int busy_timeout_ms) {
   if (startup_state_.store.is_discarding()) return {};
   const auto certificate = records.extract("certificate");
   const auto rotation = records.extract("rotation");
-  const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;
   auto written = startup_state_.store.database().commit(records, busy_timeout_ms);
   if (written && rotation) written = store_rotation(rotation.mapped());
   if (written && certificate) written = store_certificate(certificate.mapped());
@@ -407,11 +415,30 @@ void Engine::store(node::StoreRequest request) {
   writer_.stage(std::move(request));
 }
 
+void Engine::start_commit() {
+  const int busy_timeout_ms = writer_.last_error() ? 0 : kCommitBusyTimeoutMs;
+  const auto write = [this, &records = writer_.start_commit(), busy_timeout_ms] {
+    return commit_result_ = write_state(records, busy_timeout_ms);
+  };
+  disk_->run(write, [this](const auto&) { finish_commit(); });
+}
+
+// Makes a last attempt to save everything, once the loop has stopped. Calls no callback, since
+// their owners may be gone.
+void Engine::commit_and_wait() {
+  disk_->wait();
+  if (writer_.is_committing()) writer_.finish_commit(commit_result_);
+  writer_.retry();
+  if (writer_.is_due())
+    writer_.finish_commit(write_state(writer_.start_commit(), kCommitBusyTimeoutMs));
+}
+
 // The node keeps running on a full disk, since the overlay may be the only way to reach this host.
 // Only operations that need durability wait.
-void Engine::commit_state() {
+void Engine::finish_commit() {
+  const Result<void, Error> result = commit_result_;
   const bool was_failing = writer_.last_error().has_value();
-  const StateWriter::Outcome outcome = writer_.commit();
+  const StateWriter::Outcome outcome = writer_.finish_commit(result);
   for (const std::uint64_t ticket : outcome.durable) {
     if (ticket != kNoTicket) node_->handle_stored(ticket);
   }
@@ -422,15 +449,18 @@ void Engine::commit_state() {
   } else if (was_failing) {
     post_disk_notice(node::Notice::Level::kInfo, "the disk is writable again; all state is saved");
   }
+  for (const StateWriter::Done& done : outcome.flushes) done(result);
 }
 
-Result<void, Error> Engine::flush_state() {
+void Engine::flush_state(DiskWorker::Done done) {
   while (auto request = node_->poll_store_request()) store(std::move(*request));
-  commit_state();
-  if (!disk_error()) return {};
-  return Fail(Error{Errc::kFile, "the change is not saved: cannot " + disk_error()->text,
+  if (writer_.is_clean()) return done({});
+  writer_.flush([done = std::move(done)](const Result<void, Error>& result) {
+    if (result) return done({});
+    done(Fail(Error{Errc::kFile, "the change is not saved: cannot " + result.error().text,
                     "fix the problem without restarting the node, which has applied the change in "
-                    "memory and keeps trying to save it"});
+                    "memory and keeps trying to save it"}));
+  });
 }
 
 void Engine::flush_metadata(store::MetadataFile::Done done) {
@@ -454,7 +484,7 @@ void Engine::post_notice(node::Notice notice) {
 void Engine::store_u64(std::string_view name, std::uint64_t value) {
   ByteVector bytes(8);
   Writer(bytes).u64le(value);
-  store({std::string(name), std::move(bytes), kNoTicket});
+  save(name, std::move(bytes));
 }
 
 Result<config::ReloadPlan, Error> Engine::reload() {

@@ -6,8 +6,8 @@
 //   engine.on_event([](const node::Event& event) { ... });
 //   engine.run();  // until leave()
 //
-// After each loop iteration, pump() sends the core's datagrams, persists its state and dispatches
-// its other events. Confined to the thread that calls run().
+// After each loop iteration, pump() sends the core's datagrams, hands its state to the disk worker
+// and dispatches its other events. Confined to the thread that calls run().
 #pragma once
 #include <functional>
 #include <memory>
@@ -18,6 +18,7 @@
 #include "runtime/config/reload.h"
 #include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/beacon_socket.h"
+#include "runtime/engine/disk_worker.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarder.h"
 #include "runtime/engine/hub_resolver.h"
@@ -40,8 +41,8 @@ namespace ginnel::runtime {
 // The additional threads that an engine may start. A hub also starts one when its key-value store
 // is first used.
 enum class Threads {
-  kNone,        // DNS lookups and saving metadata block the loop
-  kResolver,    // a DNS thread, if any hub has a name, and one that saves metadata
+  kNone,        // DNS lookups and saving state block the loop
+  kResolver,    // a DNS thread, if any hub has a name, and those that save state and metadata
   kForwarding,  // also the dataplane; call start_forwarding() before run()
 };
 
@@ -91,9 +92,15 @@ class Engine {
   // Flushes the core's datagrams and events. Required after calling the core outside an event
   // handler.
   void pump();
-  // Commits the core's pending writes, so that a command can report a failure. Failed writes are
-  // retried later. Delivers no events, so an event handler may call it. Errors: kFile.
-  Result<void, Error> flush_state();
+  // Calls `done`, possibly at once, when the core's writes so far are durable, or with kFile.
+  // Failed writes are retried later. Delivers no events, so an event handler may call it.
+  void flush_state(DiskWorker::Done done);
+  // Adds a row of the caller's own to the next commit.
+  void save(std::string_view name, ByteVector bytes) {
+    store({std::string(name), std::move(bytes), kNoTicket});
+  }
+  // For any other write to a file while the loop runs.
+  DiskWorker& disk() { return *disk_; }
 
   node::Node& node() { return *node_; }
   const node::Node& node() const { return *node_; }
@@ -144,10 +151,12 @@ class Engine {
   void handle(node::Event event);
   void store(node::StoreRequest request);
   void store_u64(std::string_view name, std::uint64_t value);
-  Result<void, Error> write_state(store::Records records);
+  Result<void, Error> write_state(store::Records records, int busy_timeout_ms);
   Result<void, Error> store_rotation(ConstBytes bytes);
   Result<void, Error> store_certificate(ConstBytes bytes);
-  void commit_state();
+  void start_commit();
+  void finish_commit();
+  void commit_and_wait();
   void post_disk_notice(node::Notice::Level level, std::string text);
   void post_notice(node::Notice notice);
   // In engine_tcp.cc.
@@ -214,7 +223,11 @@ class Engine {
   std::optional<HubResolver> nat64_resolver_;  // while the host is IPv6-only
   std::optional<ForwardedPort> port_;
   std::optional<store::MetadataFile> metadata_file_;  // unless ephemeral
-  StateWriter writer_{[this](const store::Records& records) { return write_state(records); }};
+  StateWriter writer_;
+  // During a commit, only the disk worker uses these two.
+  store::Identity saved_identity_;
+  Result<void, Error> commit_result_;
+  std::optional<DiskWorker> disk_;
   io::Alarm write_alarm_;
   std::int64_t wall_offset_ns_ = 0;  // wall minus monotonic time, as last given to the core
   Nanoseconds slept_{};              // total suspend time since boot

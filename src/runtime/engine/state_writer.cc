@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "node/common/persistent_state.h"
 
 namespace ginnel::runtime {
@@ -13,21 +14,38 @@ void StateWriter::stage(node::StoreRequest request) {
   if (request.name == "rotation") pending_.erase("certificate");
   pending_[request.name] = std::move(request.bytes);
   staged_.push_back(request.ticket);
+  is_due_ = true;
 }
 
-StateWriter::Outcome StateWriter::commit() {
-  if (pending_.empty()) return {};
-  Tickets staged = std::exchange(staged_, {});
-  waiting_.insert(waiting_.end(), staged.begin(), staged.end());
-  if (const auto written = commit_(pending_); !written) {
-    last_error_ = written.error();
-    if (waiting_.size() > kTicketsMax)
-      waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
-    return {.failed = std::move(staged)};
+void StateWriter::flush(Done done) {
+  GINNEL_ASSERT(!is_clean());
+  (pending_.empty() ? batch_flushes_ : flushes_).push_back(std::move(done));
+  retry();
+}
+
+const store::Records& StateWriter::start_commit() {
+  GINNEL_ASSERT(is_due());
+  is_due_ = false;
+  batch_ = std::exchange(pending_, {});
+  batch_tickets_ = std::exchange(staged_, {});
+  batch_flushes_ = std::exchange(flushes_, {});
+  return batch_;
+}
+
+StateWriter::Outcome StateWriter::finish_commit(const Result<void, Error>& result) {
+  store::Records batch = std::exchange(batch_, {});
+  Tickets tickets = std::exchange(batch_tickets_, {});
+  waiting_.insert(waiting_.end(), tickets.begin(), tickets.end());
+  if (result) {
+    last_error_.reset();
+    return {.durable = std::exchange(waiting_, {}), .flushes = std::exchange(batch_flushes_, {})};
   }
-  pending_.clear();
-  last_error_.reset();
-  return {.durable = std::exchange(waiting_, {})};
+  last_error_ = result.error();
+  if (pending_.contains("rotation")) batch.erase("certificate");  // as in stage()
+  pending_.merge(batch);                                          // keeps the newer values
+  if (waiting_.size() > kTicketsMax)
+    waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
+  return {.failed = std::move(tickets), .flushes = std::exchange(batch_flushes_, {})};
 }
 
 }  // namespace ginnel::runtime

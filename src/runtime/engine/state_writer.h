@@ -1,7 +1,8 @@
 // Groups a node's store requests into transactions. While the disk is full or read-only, the newest
 // value of each record waits in memory and is part of the next attempt.
 //
-// Has no timers and performs I/O only through the given function.
+// One transaction is in progress at a time, and the requests that arrive meanwhile form the next.
+// The disk therefore always holds a state that the node has had. Has no timers and performs no I/O.
 #pragma once
 #include <functional>
 #include <optional>
@@ -13,7 +14,7 @@ namespace ginnel::runtime {
 
 class StateWriter {
  public:
-  using Commit = std::function<Result<void, Error>(const store::Records&)>;
+  using Done = std::function<void(const Result<void, Error>&)>;
   using Tickets = std::vector<std::uint64_t>;
   // Failed tickets that wait for a retry. Beyond this the oldest is dropped, and its requester
   // retries.
@@ -23,24 +24,39 @@ class StateWriter {
   struct Outcome {
     Tickets durable{};
     Tickets failed{};
+    std::vector<Done> flushes{};  // to be called with the result
   };
 
-  explicit StateWriter(Commit function) : commit_(std::move(function)) {}
-
   void stage(node::StoreRequest request);
-  // Whether stage() was called since the last commit().
-  bool has_staged() const { return !staged_.empty(); }
-  // Writes everything that is not yet durable in one transaction.
-  Outcome commit();
+  // Adds `done` to the outcome of the commit that covers all requests so far. Requires !is_clean().
+  void flush(Done done);
+  // Makes a commit due if the last one has failed.
+  void retry() { is_due_ = !pending_.empty(); }
+
+  // Whether every request is durable.
+  bool is_clean() const { return pending_.empty() && !is_committing(); }
+  bool is_committing() const { return !batch_.empty(); }
+  bool is_due() const { return is_due_ && !is_committing(); }
+  // Returns everything that is not yet durable, to be written in one transaction. Another thread
+  // may read it until finish_commit(). Requires is_due().
+  const store::Records& start_commit();
+  Outcome finish_commit(const Result<void, Error>& result);
 
   // Set from a failed commit until one succeeds.
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
-  Commit commit_;
+  // For the next commit.
   store::Records pending_;
   Tickets staged_;
-  Tickets waiting_;
+  std::vector<Done> flushes_;
+  bool is_due_ = false;
+  // Of the commit in progress.
+  store::Records batch_;
+  Tickets batch_tickets_;
+  std::vector<Done> batch_flushes_;
+
+  Tickets waiting_;  // have failed
   std::optional<Error> last_error_;
 };
 

@@ -1,5 +1,6 @@
 #include "runtime/store/metadata_file.h"
 
+#include "io/blocking.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/signals_blocked.h"
@@ -102,7 +103,8 @@ void MetadataFile::start_commit() {
   try {
     worker_ = io::thread_without_signals(commit);
   } catch (const std::system_error&) {
-    commit();  // the process has reached its thread limit
+    const io::AllowBlocking last_resort;  // the process has reached its thread limit
+    commit();
   }
 }
 
