@@ -59,22 +59,27 @@ std::string revoked_name(const node::Node& node, const std::string& selector) {
 
 bool uses_exit(const runtime::Engine& engine) { return has_exit_rule(accept_rules(engine)); }
 
-bool remember_assigned_exit(const runtime::Engine& engine) {
-  if (!knows_assigned_routes(engine.node())) return false;
+void remember_assigned_exit(runtime::Engine& engine, const std::function<void()>& on_changed) {
+  if (!knows_assigned_routes(engine.node())) return;
   const node::NetworkRules& network = engine.node().access().network();
   const std::filesystem::path directory = engine.startup_state().store.directory();
   const bool is_assigned = has_exit_rule(network.assigned_routes());
-  if (is_assigned == has_exit_rule(remembered_rules(directory))) return false;
-  if (!is_assigned) {
-    // A restart during a trial brings the exit node back.
-    std::error_code ignored;
-    return !network.rollback_at() &&
-           std::filesystem::remove(directory / kAssignedExitFile, ignored);
-  }
-  const auto written = io::write_file(directory / kAssignedExitFile, {});
-  if (!written && uses_kill_switch(engine))
-    spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
-  return written.has_value();
+  if (is_assigned == has_exit_rule(remembered_rules(directory))) return;
+  // A restart during a trial brings the exit node back.
+  if (!is_assigned && network.rollback_at()) return;
+  const auto write = [is_assigned, file = directory / kAssignedExitFile]() -> Result<void, Error> {
+    if (is_assigned) return io::write_file(file, {});
+    if (io::remove_file(file) == 0) return {};
+    return Fail(Error{Errc::kFile, "remove " + file.string(), ""});
+  };
+  engine.disk().run(write, [&engine, is_assigned, on_changed](const Result<void, Error>& written) {
+    if (written) {
+      on_changed();
+      remember_assigned_exit(engine, on_changed);  // the policy may have changed meanwhile
+    } else if (is_assigned && uses_kill_switch(engine)) {
+      spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
+    }
+  });
 }
 
 bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory) {

@@ -18,8 +18,8 @@ inline bool uses_kill_switch(const runtime::Engine& engine) {
 }
 
 // Notes in the state directory whether the policy assigns an exit node, since the kill switch has
-// to work without the records. Returns true if the note has changed.
-bool remember_assigned_exit(const runtime::Engine& engine);
+// to work without the records. Calls `on_changed` once a change of the note is on disk.
+void remember_assigned_exit(runtime::Engine& engine, const std::function<void()>& on_changed);
 // Like uses_exit(), before the daemon has started.
 bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory);
 

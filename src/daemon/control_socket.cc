@@ -37,9 +37,14 @@ Result<void, Error> ControlSocket::open() {
 }
 
 void ControlSocket::retry_open() {
-  const bool full = io::check_disk_writable(path_.parent_path()).has_value();
-  if (full || !listen()) return daemon_.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
-  spdlog::info("control socket opened");
+  const auto check = [directory = path_.parent_path()]() -> Result<void, Error> {
+    if (const auto problem = io::check_disk_writable(directory)) return Fail(*problem);
+    return {};
+  };
+  daemon_.engine().disk().run(check, [this](const Result<void, Error>& writable) {
+    if (writable && listen()) return spdlog::info("control socket opened");
+    daemon_.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
+  });
 }
 
 Result<void, Error> ControlSocket::listen() {

@@ -104,6 +104,8 @@ Result<void, Error> Daemon::open() {
     return done;
   };
   if (auto done = engine_.open(on_bound); !done) return done;
+  if (const auto stored = store().get(kShortNamesRecord); stored && *stored)
+    short_names_ = **stored;
   admin_.emplace(engine_);
   if (auto done = open_tun(); !done) return done;
   if (auto done = open_gateway(); !done) return done;
@@ -318,23 +320,23 @@ void Daemon::open_names() {
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   options.look_up = std::bind_front(&OverlayDns::look_up, &overlay_dns_);
   options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
-  if (const auto stored = store().get(kShortNamesRecord); stored && *stored) {
-    const auto rows = records::decode<std::vector<std::string>>(**stored);
+  if (!short_names_.empty()) {
+    const auto rows = records::decode<std::vector<std::string>>(short_names_);
     if (rows && !rows->empty())
       options.remembered = {rows->front(), ShortNames::NameSet(rows->begin() + 1, rows->end())};
   }
   options.remember = [this](const ShortNames::Remembered& remembered) {
     std::vector<std::string> rows{remembered.search_domains};
     rows.insert(rows.end(), remembered.names.begin(), remembered.names.end());
-    // After a failure, the next run checks the names again.
-    (void)store().put(kShortNamesRecord, records::encode(rows));
+    short_names_ = records::encode(rows);
+    engine_.save(kShortNamesRecord, short_names_);
   };
   names_ = std::make_unique<NamePublisher>(loop(), options, name_sources(), *name_reconciler_);
   names_changed();
 }
 
 void Daemon::open_routes() {
-  remember_assigned_exit(engine_);
+  remember_assigned_exit(engine_, [this] { apply_policy(); });
   HostJournal::undo_leftovers(store().directory());
   if (!uses_kill_switch(engine_)) (void)kill_switch_.lift();
   reported_kill_switch_ = kill_switch_;
@@ -376,7 +378,8 @@ void Daemon::sample_traffic() {
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
   // Nor does it when it learns that the network has no policy.
-  if (!node().access().network().latest() && remember_assigned_exit(engine_)) apply_policy();
+  if (!node().access().network().latest())
+    remember_assigned_exit(engine_, [this] { apply_policy(); });
   if (node().is_hub()) disk_tag_.publish(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace());
   route_coverage_.check(engine_, now - started_);
@@ -455,7 +458,7 @@ void Daemon::handle(const node::Event& event) {
       names_changed();
       if (routes_) routes_->update();
     } else if (std::holds_alternative<node::PolicyChanged>(event)) {
-      remember_assigned_exit(engine_);
+      remember_assigned_exit(engine_, [this] { apply_policy(); });
       apply_policy();
     } else if (std::holds_alternative<node::MasterChanged>(event)) {
       emit_master_event();
