@@ -24,6 +24,9 @@ add_library(skewed_clock MODULE programs/skewed_clock.c)
 # It is also preloaded into programs of the system.
 target_compile_options(skewed_clock PRIVATE -fno-sanitize=all)
 
+add_library(slow_disk MODULE programs/slow_disk.c)
+target_compile_options(slow_disk PRIVATE -fno-sanitize=all)
+
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
   programs/hostile/outsider.cc programs/hostile/seeds.cc)
 target_link_libraries(hostile_flood PRIVATE ginnel_runtime)

@@ -384,7 +384,10 @@ void RouteApi::store(const Routes& routes, const Done& done) {
 }
 
 void RouteApi::write_config(std::string text, Done done) {
-  done(runtime::write_config_text(daemon_.config_path(), text));
+  const auto write = [path = daemon_.config_path(), text = std::move(text)] {
+    return runtime::write_config_text(path, text);
+  };
+  daemon_.engine().disk().run(write, std::move(done));
 }
 
 }  // namespace ginnel::daemon
