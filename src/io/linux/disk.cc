@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "io/blocking.h"
 #include "io/fd.h"
 #include "io/system_error.h"
 
@@ -61,6 +62,7 @@ std::string disk_error_hint(int error_number, const std::string& disk) {
 }  // namespace
 
 std::optional<Error> check_disk_writable(const fs::path& directory) {
+  assert_may_block("testing a disk");
   const fs::path existing = nearest_existing(directory);
   const int error_number = try_to_write(existing);
   if (!is_disk_error(error_number)) return std::nullopt;

@@ -11,6 +11,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "io/blocking.h"
 #include "io/linux/as_owner.h"
 #include "io/linux/open_untrusted.h"
 #include "io/system_error.h"
@@ -100,6 +101,7 @@ const FileSyscalls& default_syscalls() {
 
 Result<void, Error> write_file(const std::filesystem::path& path, ConstBytes bytes,
                                const WriteOptions& options) {
+  assert_may_block("writing a file");
   std::string temporary = path.string() + ".XXXXXX";
   const FileSyscalls& calls = options.calls;
   Fd fd(calls.make_temporary(temporary.data()));  // created with mode 0600
@@ -171,6 +173,7 @@ bool is_missing(const std::filesystem::path& path) {
 }
 
 void wipe_file(const std::filesystem::path& path, std::size_t bytes_max) {
+  assert_may_block("wiping a file");
   const Fd fd(::open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   struct stat status{};
   if (!fd || ::fstat(fd.get(), &status) != 0 || !S_ISREG(status.st_mode)) return;
@@ -195,6 +198,7 @@ int remove_file(const std::filesystem::path& path) {
 }
 
 int create_private_file(const std::filesystem::path& path, ConstBytes bytes) {
+  assert_may_block("creating a file");
   const Fd fd(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
   if (!fd) return errno;
   int error_number = write_all(fd.get(), bytes);

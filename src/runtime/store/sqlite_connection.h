@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "io/blocking.h"
 #include "io/system_error.h"
 
 namespace ginnel::store {
@@ -20,6 +21,7 @@ class SqliteConnection {
   using Parameter = std::variant<ConstBytes, std::int64_t>;
 
   explicit SqliteConnection(const std::filesystem::path& file, int busy_timeout_ms = 0) {
+    io::assert_may_block("opening a database");
     // SQLite would wait indefinitely for a writer if one of its files were a FIFO.
     for (const char* suffix : {"", "-journal", "-wal", "-shm"}) {
       if (std::error_code ignored; std::filesystem::is_fifo(file.string() + suffix, ignored))
@@ -37,6 +39,7 @@ class SqliteConnection {
 
   // Starts a statement and ends the previous one. `parameters` must stay valid until its last row.
   void query(std::string_view sql, std::initializer_list<Parameter> parameters = {}) {
+    io::assert_may_block("a database query");
     sqlite3_reset(statement_);
     statement_ = ok() ? prepare(sql) : nullptr;
     int index = 0;
