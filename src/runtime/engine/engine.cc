@@ -28,6 +28,8 @@ constexpr Nanoseconds kGoodbyeLinger = 60ms;
 constexpr std::string_view kPortState = "port";
 constexpr std::string_view kEpochState = "epoch";
 constexpr Nanoseconds kWriteRetryInterval = 10s;
+// A commit that takes longer is reported as a disk error.
+constexpr Nanoseconds kCommitDurationMax = 20s;
 // With Threads::kNone, waiting for a locked database blocks the event loop, so it must be much
 // shorter than a lock lease.
 constexpr int kCommitBusyTimeoutMs = 1000;
@@ -74,7 +76,7 @@ Result<void, Error> Engine::open(const std::function<Result<void, Error>()>& on_
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
   loop_ = *std::move(loop);
-  write_alarm_ = loop_->add_alarm([this] { writer_.retry(); });
+  write_alarm_ = loop_->add_alarm([this] { handle_write_alarm(); });
   if (auto result = open_main_socket(); !result) return result;
   if (auto result = open_probe_socket(); !result) return result;
   if (auto result = open_search_sockets(); !result) return result;
@@ -421,6 +423,17 @@ void Engine::start_commit() {
     return commit_result_ = write_state(records, busy_timeout_ms);
   };
   disk_->run(write, [this](const auto&) { finish_commit(); });
+  loop_->set(write_alarm_, io::now() + kCommitDurationMax);
+}
+
+// A node whose disk hangs keeps carrying traffic, so it would otherwise look healthy.
+void Engine::handle_write_alarm() {
+  if (!writer_.is_committing()) return writer_.retry();
+  const Error error{
+      Errc::kFile,
+      "write " + startup_state_.store.directory().string() + ": the disk does not respond", ""};
+  if (!disk_error()) post_disk_notice(node::Notice::Level::kError, "cannot " + error.text);
+  for (const StateWriter::Done& done : writer_.stall(error)) done(Fail(error));
 }
 
 // Makes a last attempt to save everything, once the loop has stopped. Calls no callback, since
@@ -455,12 +468,14 @@ void Engine::finish_commit() {
 void Engine::flush_state(DiskWorker::Done done) {
   while (auto request = node_->poll_store_request()) store(std::move(*request));
   if (writer_.is_clean()) return done({});
-  writer_.flush([done = std::move(done)](const Result<void, Error>& result) {
+  const auto report = [done = std::move(done)](const Result<void, Error>& result) {
     if (result) return done({});
     done(Fail(Error{Errc::kFile, "the change is not saved: cannot " + result.error().text,
                     "fix the problem without restarting the node, which has applied the change in "
                     "memory and keeps trying to save it"}));
-  });
+  };
+  if (writer_.is_stalled()) return report(Fail(*disk_error()));
+  writer_.flush(report);
 }
 
 void Engine::flush_metadata(store::MetadataFile::Done done) {

@@ -157,6 +157,7 @@ class Engine {
   void start_commit();
   void finish_commit();
   void commit_and_wait();
+  void handle_write_alarm();
   void post_disk_notice(node::Notice::Level level, std::string text);
   void post_notice(node::Notice notice);
   // In engine_tcp.cc.

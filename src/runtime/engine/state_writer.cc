@@ -33,6 +33,7 @@ const store::Records& StateWriter::start_commit() {
 }
 
 StateWriter::Outcome StateWriter::finish_commit(const Result<void, Error>& result) {
+  is_stalled_ = false;
   store::Records batch = std::exchange(batch_, {});
   Tickets tickets = std::exchange(batch_tickets_, {});
   waiting_.insert(waiting_.end(), tickets.begin(), tickets.end());
@@ -46,6 +47,14 @@ StateWriter::Outcome StateWriter::finish_commit(const Result<void, Error>& resul
   if (waiting_.size() > kTicketsMax)
     waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
   return {.failed = std::move(tickets), .flushes = std::exchange(batch_flushes_, {})};
+}
+
+std::vector<StateWriter::Done> StateWriter::stall(Error error) {
+  is_stalled_ = true;
+  last_error_ = std::move(error);
+  std::vector<Done> out = std::exchange(batch_flushes_, {});
+  for (Done& done : std::exchange(flushes_, {})) out.push_back(std::move(done));
+  return out;
 }
 
 }  // namespace ginnel::runtime

@@ -41,8 +41,12 @@ class StateWriter {
   // may read it until finish_commit(). Requires is_due().
   const store::Records& start_commit();
   Outcome finish_commit(const Result<void, Error>& result);
+  // Declares the commit in progress overdue, and returns all flushes. Its tickets keep waiting,
+  // because it may yet succeed.
+  std::vector<Done> stall(Error error);
+  bool is_stalled() const { return is_stalled_; }
 
-  // Set from a failed commit until one succeeds.
+  // Set from a failed or stalled commit until one succeeds.
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
@@ -55,6 +59,7 @@ class StateWriter {
   store::Records batch_;
   Tickets batch_tickets_;
   std::vector<Done> batch_flushes_;
+  bool is_stalled_ = false;
 
   Tickets waiting_;  // have failed
   std::optional<Error> last_error_;

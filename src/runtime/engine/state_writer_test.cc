@@ -89,6 +89,18 @@ TEST_F(StateWriterTest, FailedCommitDoesNotOverwriteLaterRequests) {
   EXPECT_FALSE(transactions.at(0).contains("certificate"));
 }
 
+TEST_F(StateWriterTest, StallEndsFlushesButNotTickets) {
+  stage("pins", "one", 1);
+  writer.start_commit();
+  writer.flush([](const auto&) {});
+  EXPECT_EQ(writer.stall({Errc::kFile, "hung", ""}).size(), 1u);
+  EXPECT_TRUE(writer.last_error());
+  const StateWriter::Outcome outcome = writer.finish_commit({});
+  EXPECT_EQ(outcome.durable, Tickets{1});
+  EXPECT_TRUE(outcome.flushes.empty());
+  EXPECT_FALSE(writer.is_stalled() || writer.last_error());
+}
+
 TEST_F(StateWriterTest, DropsOldestTicketsAtLimit) {
   is_full = true;
   for (std::uint64_t i = 0; i <= StateWriter::kTicketsMax; ++i) stage("tokens", "a", i);
