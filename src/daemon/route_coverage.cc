@@ -117,7 +117,7 @@ void replace_and_log(std::vector<Error>& known, std::vector<Error> found, std::s
 
 }  // namespace
 
-void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime) {
+void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
   const config::Config::Routes& routes = engine.config().routes;
   const bool has_exit = uses_exit(engine);
   const store::StateStore& state = engine.startup_state().store;
@@ -129,7 +129,7 @@ void RouteCoverage::check(const runtime::Engine& engine, Nanoseconds uptime) {
                             std::ranges::none_of(routes.accept, &AcceptRule::is_for_exit);
   if (expects_exit != *had_assigned_exit_) {
     had_assigned_exit_ = expects_exit;
-    (void)state.put(kHadExitState, bytes_of(expects_exit ? "yes" : "no"));  // best effort
+    engine.save(kHadExitState, to_vector(bytes_of(expects_exit ? "yes" : "no")));
   }
   std::vector<Error> found;
   if (uptime >= kRouteSettleTime) {

@@ -7,8 +7,9 @@ namespace ginnel::daemon {
 
 class RouteCoverage {
  public:
-  // Call periodically. Logs each problem when it appears.
-  void check(const runtime::Engine& engine, Nanoseconds uptime);
+  // Call periodically. Logs each problem when it appears. The first call reads the database, so it
+  // must precede the event loop.
+  void check(runtime::Engine& engine, Nanoseconds uptime);
   // The routes that this node uses and, on a hub, all those that the policy assigns.
   const std::vector<Error>& outages() const { return outages_; }
   // The rules in `routes.accept` that select no router. Only this node's owner can correct them.

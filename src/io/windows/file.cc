@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "io/blocking.h"
 #include "io/entropy.h"
 #include "io/system_error.h"
 #include "io/windows/security.h"
@@ -135,6 +136,7 @@ const FileSyscalls& default_syscalls() {
 
 Result<void, Error> write_file(const fs::path& path, ConstBytes bytes,
                                const WriteOptions& options) {
+  assert_may_block("writing a file");
   std::string temporary = path.string() + ".XXXXXX";
   const FileSyscalls& calls = options.calls;
   Fd file(calls.make_temporary(temporary.data()));
