@@ -384,7 +384,12 @@ void RouteApi::store(const Routes& routes, const Done& done) {
 }
 
 void RouteApi::write_config(std::string text, Done done) {
-  const auto write = [path = daemon_.config_path(), text = std::move(text)] {
+  const std::filesystem::path path = daemon_.config_path();
+  const auto read = [path] { return runtime::read_config_text(path).value_or(std::string()); };
+  const auto write = [path, read, before = read(), text = std::move(text)]() -> EditResult {
+    // The job may have waited behind a slow commit.
+    if (read() != before)
+      return Fail(Error{Errc::kConflict, path.string() + " was edited meanwhile", "try again"});
     return runtime::write_config_text(path, text);
   };
   daemon_.engine().disk().run(write, std::move(done));
