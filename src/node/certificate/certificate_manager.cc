@@ -199,6 +199,7 @@ void CertificateManager::finish_rotation(Instant now) {
   own_.session = rotation.key.clone();
   device_.change_key(now, std::move(rotation.key));
   install(now, std::move(rotation.chain));
+  handle_trust_changed(now);  // this node may have been renamed during the commit
   emit(KeyRotated{});
 }
 

@@ -121,7 +121,7 @@ void EnrollmentServer::finish(const PendingJoin& join) {
   Session* session = find(join.peer);
   if (!session) return;
 
-  // Hubs that do not fit are learned later.
+  // Hubs that do not fit, or whose proof is still being committed, are learned later.
   std::vector<records::RecordPtr> list = membership.list();
   std::vector<records::RecordPtr> hubs = trust_.authority().all<records::HubInfo>();
   std::ranges::stable_sort(
@@ -129,6 +129,9 @@ void EnrollmentServer::finish(const PendingJoin& join) {
   for (const records::RecordPtr& info : hubs) {
     std::vector<records::RecordPtr> longer = list;
     records::append_new(longer, records_.proof_of_hub(trust_.authority().hub_id(info->signer)));
+    const auto is_withheld = [&](const auto& record) { return records_.is_withheld(record); };
+    const bool is_other_hub = info->signer != self_.identity_key;
+    if (is_other_hub && std::ranges::any_of(longer, is_withheld)) continue;
     longer.push_back(info);
     if (records::encode_records(longer).size() <= kJoinedRecordsBytes) list = std::move(longer);
   }
