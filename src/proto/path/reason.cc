@@ -47,7 +47,7 @@ constexpr std::array<ReasonInfo, static_cast<std::size_t>(Reason::kCount)> kReas
     {"R_NO_PATH", "no direct or relayed path to the peer",
      "check that a hub is reachable: ginnel hubs"},
     {"R_PROBE_PORT_CLOSED", "the hub's second UDP port, for NAT type detection, does not respond",
-     "allow UDP to that port (hub.probe_port, by default 7701) through the hub's firewall"},
+     "allow UDP to that port (hub.probe_port, by default 7701) through all firewalls"},
     {"R_UDP_SLOW", "UDP is throttled or lossy, and TCP is faster",
      "remove the network's UDP rate limit; UDP is retested periodically"},
     {"R_TCP_OFF", "the session with the peer is not ready yet",
