@@ -229,11 +229,11 @@ def synthesize(address):
     return str(NAT64_PREFIX + int(ipaddress.ip_address(address)))
 
 
-def start_nat64(ns, address, stack):
+def start_nat64(ns, address, port, stack):
     """Translates UDP for one IPv4 endpoint, with a mapping per client."""
-    ns.ip([f"address add {synthesize(address)}/128 dev lo nodad"])
+    ns.ip([f"address replace {synthesize(address)}/128 dev lo nodad"])
     inside = stack.enter_context(ns.socket(socket.AF_INET6))
-    inside.bind((synthesize(address), PORT))
+    inside.bind((synthesize(address), port))
     stopped, mappings = threading.Event(), {}
 
     def translate():
@@ -241,12 +241,12 @@ def start_nat64(ns, address, stack):
             for ready in select.select([inside, *mappings.values()], [], [], 0.1)[0]:
                 data, source = ready.recvfrom(65535)
                 if ready is not inside:
-                    if source == (address, PORT):  # a packet from elsewhere would get the wrong source
+                    if source == (address, port):  # a packet from elsewhere would get the wrong source
                         inside.sendto(data, next(client for client in mappings if mappings[client] is ready))
                     continue
                 if source not in mappings:
                     mappings[source] = ns.socket()
-                mappings[source].sendto(data, (address, PORT))
+                mappings[source].sendto(data, (address, port))
         for outside in mappings.values():
             outside.close()
     thread = threading.Thread(target=translate)
@@ -260,7 +260,8 @@ def test_ipv6_only_host_reaches_ipv4_hubs_through_nat64(network):
     world.peers[0].ns.ip(["route del default"])
     first, second = (host.addresses[0] for host in world.hubs)
     for address in (first, second):
-        start_nat64(world.core, address, network.stack)
+        for port in (PORT, PORT + 1):
+            start_nat64(world.core, address, port, network.stack)
     hub = network.hub(world.hubs[0], first)
     alice = network.peer(world.peers[0], "alice", hub, hosts=synthesize("192.0.0.170") + " ipv4only.arpa")
     assert_pings(alice, hub.addresses[0])
