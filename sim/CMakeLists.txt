@@ -87,6 +87,7 @@ ginnel_module(sim_links
   DEPS ginnel::sim_nodes ginnel::congestion ginnel::tunnel_arq
   TESTS links/links_test.cc)
 ginnel_test(sim_triangle_test SOURCES links/triangle_test.cc DEPS ginnel::sim_links)
+ginnel_test(sim_measurement_test SOURCES links/measurement_test.cc DEPS ginnel::sim_links)
 ginnel_test(sim_uplink_test SOURCES links/hub_paths_test.cc links/uplink_test.cc
   DEPS ginnel::sim_nodes)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)

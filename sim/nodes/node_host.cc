@@ -18,10 +18,12 @@ constexpr int kStartsPerBackup = 3;
 // Passes each outgoing datagram to an observer, and chooses its socket.
 class Tap {
  public:
-  Tap(SendBatch& batch, const SearchSockets& sockets, const NodeHost::DatagramHandler& handler)
-      : batch_(batch), sockets_(sockets), handler_(handler) {}
+  Tap(SendBatch& batch, const SearchSockets& sockets, const NodeHost::DatagramHandler& handler,
+      const NodeHost::TcpHandler& tcp)
+      : batch_(batch), sockets_(sockets), handler_(handler), tcp_(tcp) {}
   Bytes slot() { return slot_ = batch_.slot(); }
   void commit(Transmit transmit) {
+    if (transmit.path == kTcp && tcp_) return tcp_(transmit.to, slot_.first(transmit.size));
     transmit.path = sockets_.outbound(transmit, slot_.first(transmit.size));
     if (handler_) handler_(slot_.first(transmit.size));
     batch_.commit(transmit);
@@ -31,6 +33,7 @@ class Tap {
   SendBatch& batch_;
   const SearchSockets& sockets_;
   const NodeHost::DatagramHandler& handler_;
+  const NodeHost::TcpHandler& tcp_;
   Bytes slot_;
 };
 
@@ -223,7 +226,7 @@ void NodeHost::handle_timeout(const Clock& clock) {
 }
 
 void NodeHost::drain(const Clock& clock, SendBatch& batch) {
-  Tap tap(batch, sockets_, on_datagram_);
+  Tap tap(batch, sockets_, on_datagram_, on_tcp_);
   if (joiner_) {
     next_ = ginnel::drain(*joiner_, clock.now, tap, [](auto) {});
     finish_join(clock);
@@ -258,7 +261,7 @@ void NodeHost::drain(const Clock& clock, SendBatch& batch) {
 // Sends pending datagrams and delivers pending TUN packets.
 void NodeHost::flush_dataplane(Instant now, SendBatch& batch) {
   if (!dataplane_) return;
-  Tap tap(batch, sockets_, on_datagram_);
+  Tap tap(batch, sockets_, on_datagram_, on_tcp_);
   for (Bytes slot = tap.slot(); !slot.empty(); slot = tap.slot()) {
     const auto datagram = dataplane_->poll_datagram();
     if (!datagram) break;

@@ -43,6 +43,7 @@ class NodeHost final : public Host {
   using EventHandler = std::function<void(Instant, const node::Event&)>;
   using DatagramHandler = std::function<void(ConstBytes)>;
   using CommandHandler = std::function<void(const node::SocketCommand&)>;
+  using TcpHandler = std::function<void(const Endpoint& to, ConstBytes)>;
   using ArrivalHandler = std::function<void(const Arrival&, ConstBytes)>;
 
   explicit NodeHost(NodeSetup setup);
@@ -51,6 +52,8 @@ class NodeHost final : public Host {
   void on_event(EventHandler handler) { on_event_ = std::move(handler); }
   // Observes every outgoing datagram.
   void on_datagram(DatagramHandler handler) { on_datagram_ = std::move(handler); }
+  // The world has no TCP, so the core's datagrams for a connection go to this handler instead.
+  void on_tcp_datagram(TcpHandler handler) { on_tcp_ = std::move(handler); }
   // Observes every command of a port search after its execution.
   void on_socket_command(CommandHandler handler) { on_command_ = std::move(handler); }
 
@@ -106,6 +109,7 @@ class NodeHost final : public Host {
   EventHandler on_event_;
   DatagramHandler on_datagram_;
   CommandHandler on_command_;
+  TcpHandler on_tcp_;
   ArrivalHandler on_decrypted_;
   std::map<std::string, ByteVector> disk_;
   std::map<std::string, ByteVector> backup_;  // snapshot from a recent start

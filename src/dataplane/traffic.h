@@ -43,6 +43,8 @@ class ActivePeers {
 struct PeerCounters {
   // Far enough in the past that any interval has elapsed.
   static constexpr std::int64_t kNever = INT64_MIN / 2;
+  // Packets up to this size fit every path, so they are no reason to check its MTU.
+  static constexpr std::uint64_t kSmallPacketBytes = 448;
 
   wireguard::PeerHandle peer;
   std::shared_ptr<ActivePeers> active_peers;  // may be null; outlives the node if a table does
@@ -53,6 +55,7 @@ struct PeerCounters {
   std::atomic<std::int64_t> last_sent_ns{kNever};
   std::atomic<std::uint64_t> tx_dropped{0};  // dropped without an ICMP error
   std::atomic<bool> is_sender_listed{false};
+  std::atomic<bool> has_sent_large{false};  // cleared by the control thread
   // Written by the receive threads.
   alignas(64) std::atomic<std::uint64_t> received_bytes{0};
   std::atomic<std::int64_t> last_received_ns{kNever};
@@ -65,6 +68,7 @@ struct PeerCounters {
   void record_sent(Instant now, std::uint64_t packets, std::uint64_t bytes) {
     add(sent_packets, packets);
     add(sent_bytes, bytes);
+    if (bytes > packets * kSmallPacketBytes) has_sent_large.store(true, std::memory_order_relaxed);
     last_sent_ns.store(now.ns, std::memory_order_relaxed);
   }
   void record_received(Instant now, std::uint64_t bytes) {

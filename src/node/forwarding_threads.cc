@@ -69,17 +69,19 @@ void Node::sweep_traffic(Instant now) {
   next_sweep_ = now + kSweepInterval;
   for (Session* session : state_.sessions.take_active()) {
     state_.device.handle_activity(now, session->handle);
-    const dataplane::PeerCounters& traffic = *session->traffic;
+    dataplane::PeerCounters& traffic = *session->traffic;
+    const bool is_use = !PathManager::is_quiet(now, *session);
     if (has_changed(traffic.expected_received_ns, session->swept_received_ns) && session->route) {
       record_activity(Instant{session->swept_received_ns}, *session, *session->route);
-      state_.idle.record_use(Instant{traffic.last_received_ns.load()});
+      if (is_use) state_.idle.record_use(Instant{traffic.last_received_ns.load()});
       link_repair_.check_path(now, *session, paths_.rtt(*session));
     }
     if (!has_changed(traffic.last_sent_ns, session->swept_sent_ns) || !session->route) continue;
     session->mark_used(now);
-    state_.idle.record_use(now);
+    if (is_use) state_.idle.record_use(now);
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
-    paths_.start_mtu_discovery(now, *session);
+    if (traffic.has_sent_large.exchange(false) || !paths_.mtu_is_known(*session))
+      paths_.start_mtu_discovery(now, *session);
   }
   session_manager_.handle_device_events(now);
 }

@@ -328,13 +328,15 @@ bool Node::handle_stream_frame(Instant now, Session& session, const wire::Frame&
 }
 
 void Node::handle_outcomes(Instant now, Session& session) {
-  std::size_t lost = 0;
+  std::size_t lost = 0, acked = 0;
   while (const auto outcome = LinkRepairManager::poll_outcome(now, session)) {
     lost += outcome->is_lost;
+    acked += !outcome->is_lost;
     Messaging::handle_outcome(now, session, *outcome);
     cluster_.handle_outcome(now, session, *outcome);
   }
   PathManager::handle_losses(now, session, lost);
+  if (acked > 0) PathManager::handle_acks(now, session);
 }
 
 SenderRole Node::sender_of(const Session& session) const {
@@ -406,10 +408,10 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
         pings().handle_pong(now, session, pong->ping);
       }
       return;
+    case FrameType::kLossReport: PathManager::handle_losses(now, session, 1); [[fallthrough]];
     case FrameType::kNumbered:
     case FrameType::kAck:
     case FrameType::kRepaired:
-    case FrameType::kLossReport:
       link_repair_.handle_frame(now, session, frame, paths_.rtt(session),
                                 [&](ConstBytes packet) { handle_ip(now, session, packet); });
       handle_outcomes(now, session);
@@ -469,7 +471,7 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait m
     return;
   if (!access_.allow_inbound(now, session, packet, *header))
     return state_.out.count_drop(DropReason::kAclDenied);
-  state_.idle.record_use(now);
+  if (!PathManager::is_quiet(now, session)) state_.idle.record_use(now);
   session.data_at = now;
   if (table_builder_.should_forward(session, header->destination))
     return handle_tun_packet(now, packet);
@@ -616,7 +618,13 @@ void Node::route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPa
 void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header) {
   Session* session = nullptr;
   if (const Peer* peer = state_.directory.find_address(header.destination)) {
-    session = session_manager_.ensure_session(now, peer->record.id);
+    session = state_.sessions.find(peer->record.id);
+    if (session && session->has_key_pair && PathManager::is_quiet(now, *session)) {
+      session->mark_used(now);
+      session->data_at = now;
+    } else {
+      session = session_manager_.ensure_session(now, peer->record.id);
+    }
   } else if (const auto router = routes_.next_hop(now, header.destination)) {
     session = session_manager_.ensure_session(now, *router);
   } else {

@@ -95,7 +95,6 @@ std::optional<recovery::PacketOutcome> LinkRepairManager::poll_outcome(Instant n
                                                                        Session& session) {
   const auto outcome = session.link() ? session.link()->poll_outcome(now) : std::nullopt;
   if (!outcome) return outcome;
-  ++session.repair->sent;
   session.repair->lost += outcome->is_lost;
   if (outcome->is_lost) session.repair->last_loss = now;
   return outcome;
@@ -116,7 +115,6 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
   if (frame.type == FrameType::kAck && !session.link())
     return out_.count_drop(DropReason::kNotReady);
   PeerLink& link = use_link(now, session, rtt);
-  session.repair->received += frame.type != FrameType::kAck;
   out_.parsed(link.handle_frame(now, frame, deliver));
   grant_capacity(now, link, PeerLink::Direction::kIn);
 }

@@ -56,6 +56,7 @@ std::size_t PathManager::frame_capacity(const Session& session) const {
 }
 
 void PathManager::start_mtu_discovery(Instant now, Session& session) {
+  if (session.path.agent && !session.uses_path(kTcp)) session.path.agent->handle_large_sent(now);
   if (session.path.agent && !session.is_to_hub()) return;
   if (session.wg_client || !session.is_ready()) return;
   wake(session);
@@ -64,7 +65,7 @@ void PathManager::start_mtu_discovery(Instant now, Session& session) {
   path::MtuSearch* const search = mtu_search(session);
   if (!search) return;
   if (!search->is_settled() && !search->running()) search->start(now);
-  search->on_used(now);
+  if (!session.path.agent) search->on_used(now);
 }
 
 // WireGuard clients are not probed; they use the TUN MTU.
@@ -117,7 +118,10 @@ void PathManager::handle_mtu_probe_reply(Instant now, Session& session, const wi
 // A black hole drops a whole flight, so check the MTU early (RFC 8899 section 4.3).
 void PathManager::handle_losses(Instant now, Session& session, std::size_t packets) {
   constexpr std::size_t kBlackHolePackets = 8;
-  if (packets >= kBlackHolePackets && mtu_search(session)) mtu_search(session)->expire(now);
+  if (packets == 0 || !mtu_search(session)) return;
+  mtu_search(session)->doubt();
+  if (packets >= kBlackHolePackets) mtu_search(session)->expire(now);
+  if (session.path.agent) session.path.agent->handle_lost(now);
 }
 
 void PathManager::handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes) {

@@ -45,6 +45,7 @@ path::PathAgent& PathManager::create_agent(Instant now, Session& session) {
   if (config.is_to_hub) config.keepalive = config.idle_after = 24h;  // heartbeats keep it open
   config.is_leader = (session.is_to_hub() && !config_.hub) || self_.id < *session.id;
   config.punch = config_.punch;
+  config.measurement_budget = &measurement_budget_;
   config.overlay = local_endpoints_.overlay();
   session.path.agent = std::make_unique<path::PathAgent>(now, config, budget_, rng_.fork("path"));
   return *session.path.agent;
@@ -224,7 +225,21 @@ void PathManager::handle_sent(Instant now, Instant sent, Session& session) {
   if (session.is_to_hub() && session.last_data() < now - 1s) return;  // only control traffic
   session.path.agent->request_direct(now);
   session.path.agent->handle_sent(sent, session.route->path, session.route->endpoint);
+  // An acknowledgment comes anyway, so even sparse traffic can afford to insist on a reply.
+  path::ProbedPath* const active = session.path.agent->active_path();
+  const bool awaits_ack = session.link() && !session.link()->path().is_idle();
+  if (active && awaits_ack && !session.uses_path(kTcp)) active->monitor.expect_reply(sent);
   process_events(now, session);
+}
+
+bool PathManager::is_quiet(Instant now, const Session& session) {
+  if (!has_agent(session) || session.is_to_hub()) return false;
+  return session.uses_path(kSocket) && session.path.agent->is_sparse(now);
+}
+
+void PathManager::handle_acks(Instant now, Session& session) {
+  if (!has_agent(session) || !session.link() || session.uses_path(kTcp)) return;
+  session.path.agent->handle_acked(now, session.link()->path().smoothed_rtt());
 }
 
 std::optional<Nanoseconds> PathManager::rtt(const Session& session) const {
@@ -249,13 +264,15 @@ void PathManager::handle_rate_advice(Instant now, Session& relay, ConstBytes bod
   if (std::exchange(relay.path.relay_rate, rate) != rate && relay.is_to_hub()) refresh_all(now);
 }
 
-// Traffic over TCP uses none of the agent's paths.
 void PathManager::report_traffic(Instant now, Session& session) {
-  if (!session.path.agent || !session.is_ready() || session.uses_path(kTcp)) return;
+  if (!session.path.agent || !session.is_ready()) return;
   session.path.agent->set_preference(config_.prefer);  // these may have been reloaded
   session.path.agent->set_punch(config_.punch);
   session.path.agent->set_search(config_.port_search);
-  session.path.agent->set_traffic(now, used_at(now, session), traffic_of(now, session));
+  // Traffic over TCP counts toward the budget, but uses none of the agent's paths.
+  const Instant used =
+      session.uses_path(kTcp) ? Instant{dataplane::PeerCounters::kNever} : used_at(now, session);
+  session.path.agent->set_traffic(now, used, traffic_of(now, session));
 }
 
 path::Traffic PathManager::traffic_of(Instant now, const Session& session) const {

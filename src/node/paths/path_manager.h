@@ -48,11 +48,10 @@ class PathManager : Component {
   // Returns the longest time by which a packet from `from` can have overtaken those on the route.
   static std::optional<Nanoseconds> lead_over_route(const Session& session,
                                                     const wireguard::Route& from);
-  // Returns true while a trial is in progress, or that of a fresh port is about to start.
-  static bool is_trying_alternatives(Instant now, const Session& session) {
-    if (now - session.last_trial() < 500ms) return true;
-    return has_agent(session) && session.path.agent->expects_fresh_port_trial(now);
-  }
+  // Returns true if the session's IP packets are too few, and too independent of the hubs, to keep
+  // the node from becoming idle.
+  static bool is_quiet(Instant now, const Session& session);
+  path::MeasurementBudget& measurement_budget() { return measurement_budget_; }
   // Returns true if the session is relayed by choice.
   static bool is_bypassing(const Session& session) {
     return has_agent(session) && session.path.agent->is_bypassing();
@@ -111,6 +110,8 @@ class PathManager : Component {
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
 
   // --- RTT
+  // Call when the peer has acknowledged packets.
+  static void handle_acks(Instant now, Session& session);
   std::optional<Nanoseconds> rtt(const Session& session) const;
   // A hub adopts the RTT that a node measures with its heartbeats.
   void handle_link_reports(Session& session, const std::vector<wire::LinkReport>& links) const;
@@ -147,6 +148,7 @@ class PathManager : Component {
   const LocalEndpoints& local_endpoints_;
   Rng& rng_;  // forked for each agent
   path::ProbeBudget budget_;
+  path::MeasurementBudget measurement_budget_;
 };
 
 }  // namespace ginnel::node

@@ -20,6 +20,14 @@ constexpr std::uint8_t kTrialPrimerTtl = 2;
 constexpr int kKeptFrames = 3;  // if all are lost, the peer moves when the old path times out
 // A direct path that has worked for the minimum starts a new backoff.
 constexpr Nanoseconds kOutageRetryMin = 5s, kOutageRetryMax = 10min;
+constexpr TokenBucket kTcpTrialsPerPeer{1, 15s};
+constexpr Nanoseconds kTrialDialTimeout = 6s, kTrialDialInterval = 100ms;
+constexpr int kTcpInvitations = 3;  // they are not answered, and the path is dropping packets
+
+bool is_tcp_trial(const path::TrialPlan& plan) { return plan.goal == path::TrialPlan::Goal::kTcp; }
+
+// Compatibility with 0.3: it cannot parse this goal, so its sessions stay on throttled UDP.
+bool knows_tcp_trials(const Session& session) { return session.hello.negotiated().version >= 5; }
 
 std::optional<Endpoint> direct_endpoint_of(const Session& session) {
   if (session.udp_endpoint()) return session.udp_endpoint();
@@ -65,7 +73,49 @@ void TrialManager::review(Instant now, Session& session) {
   }
   if (!PathManager::has_agent(session)) return;
   const auto wanted = session.path.agent->poll_trial();
-  if (wanted && !request(now, session, *wanted)) session.path.agent->handle_trial_result(now, {});
+  if (!wanted) return;
+  if (is_tcp_trial(wanted->plan)) {
+    // The result goes to the transport selector, which may belong to another session.
+    request_tcp(now, session, wanted->plan);
+  } else if (request(now, session, *wanted)) {
+    return;
+  }
+  session.path.agent->handle_trial_result(now, {});
+}
+
+// Either leg of a relayed path may be throttled, so each end tries its own.
+void TrialManager::request_tcp(Instant now, Session& session, const path::TrialPlan& plan) {
+  try_tcp_on_first_hop(now, session, plan);
+  if (!session.is_relayed() || !knows_tcp_trials(session)) return;
+  for (int i = 0; i < kTcpInvitations; ++i)
+    send(now, session, *session.route, {.step = TrialStep::kInvite, .plan = plan});
+}
+
+void TrialManager::try_tcp_on_first_hop(Instant now, const Session& session,
+                                        const path::TrialPlan& plan) {
+  const Session& hop = sessions_.first_hop(session);
+  if (!transports_.can_try_tcp(hop) || !knows_tcp_trials(hop)) return;
+  History& history = histories_[hop.handle];
+  if (!kTcpTrialsPerPeer.try_consume(now, history.tcp_full_at)) return;
+  history.awaiting_tcp = plan;
+  history.dial_deadline = now + kTrialDialTimeout;
+  next_timeout_ = now;
+}
+
+void TrialManager::await_tcp(Instant now, Session& session, History& history) {
+  if (now >= history.dial_deadline || !transports_.can_try_tcp(session))
+    return history.awaiting_tcp.reset();
+  if (now >= history.next_dial) {
+    history.next_dial = now + kTrialDialInterval;
+    const auto connection = transports_.connect(now, session);
+    if (connection && !is_running(history)) {
+      Run& run = begin(now, session, TrialState::kStarting, rng_.u32(), *history.awaiting_tcp);
+      run.alternative = connection;
+      run.is_requested_here = true;
+      return history.awaiting_tcp.reset();
+    }
+  }
+  next_timeout_ = earlier(next_timeout_, history.next_dial);
 }
 
 void TrialManager::review_outage(Instant now, Session& session) {
@@ -110,9 +160,22 @@ bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame&
   History& history = histories_[session.handle];
   if (is_running(history) && history.run->is_requested_here) return false;
   if (socket_ && socket_->session == session.handle) return false;
+  // Several peers may ask at once, and only this node sees what that costs its uplink.
+  const bool is_charged =
+      frame.plan.goal != path::TrialPlan::Goal::kReach && PathManager::has_agent(session);
+  if (is_charged && !paths_.measurement_budget().allows_burst()) return false;
   if (!kTrialsPerPeer.try_consume(now, history.requests_full_at)) return false;
   path::TrialPlan plan = frame.plan;
   plan.is_sender = !plan.is_sender;
+  if (is_tcp_trial(plan) && is_invitation) {
+    // The peer names the rate, so it must have exchanged at least a second of such traffic.
+    const bool is_plausible =
+        plan.rate <= (plan.is_sender ? session.tx_total() : session.rx_total());
+    if (is_charged && session.is_relayed() && is_plausible)
+      try_tcp_on_first_hop(now, session, plan);
+    return false;
+  }
+  if (is_tcp_trial(plan) && !kTcpTrialsPerPeer.try_consume(now, history.tcp_full_at)) return false;
   if (is_invitation) return begin_with_socket(now, session, frame.id, plan);
   begin(now, session, TrialState::kListening, frame.id, plan);
   return true;
@@ -222,6 +285,7 @@ void TrialManager::handle_frame(Instant now, Session& session, const wireguard::
     case TrialStep::kReady:
       if (!run->alternative || from.endpoint != run->alternative->endpoint) return;
       break;
+    case TrialStep::kFiller: charge_filler(session, *run); break;
     case TrialStep::kCheck:
       return send(now, session, from, run->trial.frame(TrialStep::kCheckReply));
     case TrialStep::kKept:
@@ -242,8 +306,9 @@ Session* TrialManager::handle_timeout(Instant now) {
   std::erase_if(histories_, [&](const auto& entry) { return !find(entry.first); });
   Session* moved = nullptr;
   for (auto& [handle, history] : histories_) {
-    if (!history.run) continue;
     Session& session = *find(handle);
+    if (history.awaiting_tcp) await_tcp(now, session, history);
+    if (!history.run) continue;
     advance(now, session, history);
     const bool has_ended = is_running(history) && history.run->trial.state() == TrialState::kDone;
     if (has_ended && finish(now, session, history)) moved = &session;
@@ -267,9 +332,8 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
       continue;
     }
     if (output->frame.step == TrialStep::kFiller) {
-      // A peer cannot move a running train, or obtain much more filler than it has obtained data.
-      if (session.route != run.current || history.filler_bytes > 2 * session.tx_total())
-        return run.trial.abort(now);
+      if (!may_send_filler(session, history)) return run.trial.abort(now);
+      charge_filler(session, run);
       history.filler_bytes += path::TrialFrame::kFillerBytes;
       // The short train often shares the bottleneck, where it would leave a standing queue.
       const bool is_full = run.trial.plan().goal == path::TrialPlan::Goal::kCompare;
@@ -283,6 +347,26 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
   }
 }
 
+// A peer cannot move a running train, or obtain much more filler than it has obtained data.
+bool TrialManager::may_send_filler(const Session& session, const History& history) {
+  const Run& run = *history.run;
+  if (session.route != run.current) return false;
+  if (history.filler_bytes <= 2 * session.tx_total()) return true;
+  // A session with a relay does not count the data that is relayed. Its TCP trials are limited in
+  // number instead, and the connection proves that the filler does not go to a third party.
+  if (!is_tcp_trial(run.trial.plan()) || !run.alternative || !session.uses_path(kSocket))
+    return false;
+  if (run.is_requested_here) return true;
+  return run.alternative->path == kTcp &&
+         run.alternative->endpoint.address == run.current->endpoint.address;
+}
+
+// A hub does not add up the traffic of its nodes, so those alone pay for the trials they request.
+void TrialManager::charge_filler(const Session& session, const Run& run) {
+  if (run.is_requested_here || PathManager::has_agent(session))
+    paths_.measurement_budget().spend(path::TrialFrame::kFillerBytes);
+}
+
 // Returns true if the session's route now starts at another port.
 bool TrialManager::finish(Instant now, Session& session, History& history) {
   Run& run = *history.run;
@@ -290,7 +374,9 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   const path::TrialResult& result = run.trial.result();
   if (run.trial.plan().is_fresh_port && !result.is_answered)
     history.swaps_roles = !history.swaps_roles;
-  if (run.is_requested_here && has_filler(run.trial) && PathManager::has_agent(session)) {
+  if (run.is_requested_here && is_tcp_trial(run.trial.plan())) {
+    transports_.handle_trial_result(now, session, result.is_better);
+  } else if (run.is_requested_here && has_filler(run.trial) && PathManager::has_agent(session)) {
     session.path.agent->handle_trial_result(now, result);
     paths_.process_events(now, session);
   }

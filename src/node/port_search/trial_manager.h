@@ -4,6 +4,7 @@
 #include <map>
 
 #include "node/port_search/port_search_manager.h"
+#include "node/tcp_fallback/transport_manager.h"
 #include "proto/path/trial.h"
 
 namespace ginnel::node {
@@ -11,8 +12,13 @@ namespace ginnel::node {
 class TrialManager : Component {
  public:
   TrialManager(const NodeContext& context, PathManager& paths, PortSearchManager& sockets,
-               PacketBuilder& packets, Rng& rng)
-      : Component(context), paths_(paths), sockets_(sockets), packets_(packets), rng_(rng) {}
+               TransportManager& transports, PacketBuilder& packets, Rng& rng)
+      : Component(context),
+        paths_(paths),
+        sockets_(sockets),
+        transports_(transports),
+        packets_(packets),
+        rng_(rng) {}
 
   // Starts a trial if the session needs one. Cheap.
   void review(Instant now, Session& session);
@@ -32,8 +38,10 @@ class TrialManager : Component {
   };
   // Exists for sessions that have needed a trial.
   struct History {
-    std::optional<Run> run;                     // the latest
-    Instant requests_full_at, sockets_full_at;  // token buckets
+    std::optional<Run> run;  // the latest
+    std::optional<path::TrialPlan> awaiting_tcp;
+    Instant dial_deadline, next_dial;
+    Instant requests_full_at, sockets_full_at, tcp_full_at;  // token buckets
     std::uint64_t filler_bytes = 0;
     bool swaps_roles = false;   // the end that was expected to get through did not
     Instant down_at, retry_at;  // of the direct path
@@ -55,6 +63,11 @@ class TrialManager : Component {
   bool should_invite(const Session& session, const History& history) const;
   void review_outage(Instant now, Session& session);
   bool request(Instant now, Session& session, const path::TrialRequest& request);
+  void request_tcp(Instant now, Session& session, const path::TrialPlan& plan);
+  void try_tcp_on_first_hop(Instant now, const Session& session, const path::TrialPlan& plan);
+  void await_tcp(Instant now, Session& session, History& history);
+  static bool may_send_filler(const Session& session, const History& history);
+  void charge_filler(const Session& session, const Run& run);
   bool accept(Instant now, Session& session, const path::TrialFrame& frame);
   Run& begin(Instant now, Session& session, path::Trial::State state, std::uint32_t id,
              const path::TrialPlan& plan);
@@ -72,6 +85,7 @@ class TrialManager : Component {
 
   PathManager& paths_;
   PortSearchManager& sockets_;
+  TransportManager& transports_;
   PacketBuilder& packets_;
   Rng& rng_;
   std::map<wireguard::PeerHandle, History> histories_;

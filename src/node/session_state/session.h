@@ -121,9 +121,9 @@ struct SessionRepair {
   std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
   Instant last_loss;                         // reported by the peer or detected here
   bool is_ip_next = true;
-  std::uint32_t sent = 0, lost = 0, received = 0;  // numbered packets; these wrap
-  std::uint64_t sent_before = 0;                   // packets, when repair started
-  RepairInfo info;                                 // at the start or end of the last repair
+  std::uint32_t lost = 0;         // numbered packets; wraps
+  std::uint64_t sent_before = 0;  // packets, when repair started
+  RepairInfo info;                // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
   ThroughputMeter sustained;  // both directions

@@ -45,13 +45,12 @@ path::Reason TransportManager::reason_against_tcp(const Session& session) const 
   if (PathManager::has_agent(session) && !session.is_to_hub() && !config_.punch)
     return path::Reason::kPunchDisabled;
   const Link* const link = find_link(session);
-  const bool tcp_lost_probe =
-      link && link->selector && link->selector->throttle_probe().has_failed();
-  // The connection is closed after a throttle probe finds TCP no faster. Do not report that as a
+  const bool tcp_lost_trial = link && link->selector && link->selector->has_tcp_lost_trial();
+  // The connection is closed after a trial finds TCP no faster. Do not report that as a
   // failure.
-  if (link && link->failure && !(tcp_lost_probe && link->failure == path::Reason::kTcpClosed))
+  if (link && link->failure && !(tcp_lost_trial && link->failure == path::Reason::kTcpClosed))
     return *link->failure;
-  if (tcp_lost_probe) return path::Reason::kTcpNoBetter;
+  if (tcp_lost_trial) return path::Reason::kTcpNoBetter;
   if (session.is_direct() || PathManager::is_bypassing(session)) return path::Reason::kTcpNotNeeded;
   return link ? path::Reason::kProbing : path::Reason::kIdle;
 }

@@ -13,11 +13,8 @@
 namespace ginnel::node {
 namespace {
 
-// Rate limits on peer-requested dials and filler traffic.
+// Rate limit on peer-requested dials.
 constexpr Nanoseconds kDialInterval = 2s;
-constexpr Nanoseconds kFillInterval = 15s;
-// LOSS_REPORT frames arrive at most every 1.5 s.
-constexpr Nanoseconds kLossReportTtl = 2s;
 // Above this loss rate, ACKs no longer keep a hub or a UDP path alive.
 constexpr double kDeadPathLoss = 0.45;
 // Peers must not be able to direct dials at well-known ports.
@@ -47,12 +44,6 @@ void TransportManager::handle_frame(Instant now, Session& session, const wiregua
     if (hop.is_to_hub() && session.uses_path(from.path) && session.link() &&
         session.link()->path().stats().loss <= kDeadPathLoss)
       HubClient::handle_data_ack(now, hop);
-  } else if (frame.type == FrameType::kLossReport) {
-    Link* const link = find_link(session);
-    const auto losses = wire::parse<wire::LossReport>(frame.body);
-    if (!link || !losses) return;
-    link->meter.reported_loss = static_cast<double>(losses->lost) / losses->sent;
-    link->meter.reported_until = now + kLossReportTtl;
   }
 }
 
@@ -62,9 +53,9 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   // Padding only tests direct paths. Echoing it through a relay would consume this node's relay
   // rate.
   const std::size_t padding = is_relay_path(from.path) ? 0 : check.padding;
-  send(session, from,
-       tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding,
-                              is_overloaded(now)});
+  send(
+      session, from,
+      tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding});
   if (is_leader(session) || (!by_tcp && !find_link(session))) return;
   Link& link = ensure_link(now, session);
   link.selector.reset();
@@ -73,13 +64,6 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   if (check.timestamp < link.timestamp) return;
   link.timestamp = check.timestamp;
   set_mode(now, session, link, link.tcp ? check.mode : Mode::kUdp);
-  if (!by_tcp || check.filler_bytes == 0 || now < link.next_fill) return;
-  link.next_fill = now + kFillInterval;
-  const Instant until =
-      now + std::min<Nanoseconds>(check.filler_ms * 1ms, tcp_fallback::FillerRequest::kTimeMax);
-  commands_.push_back(
-      {Command::Kind::kSendFiller, from.endpoint,
-       std::min<std::size_t>(check.filler_bytes, tcp_fallback::FillerRequest::kBytesMax), until});
 }
 
 void TransportManager::handle_checked(Instant now, Session& session, const wireguard::Route& from,
@@ -92,12 +76,9 @@ void TransportManager::handle_checked(Instant now, Session& session, const wireg
     retain_connection(session, *link);
     link->last_tcp_activity = now;
     if (session.is_to_hub() && checked.observed.port != 0) link->observed = checked.observed;
-    if (checked.filler_done) return handle_filled(now, session, *link);
   }
-  link->load.is_overloaded |= checked.is_overloaded;
   const Instant sent{static_cast<std::int64_t>(checked.timestamp)};
-  link->selector->handle_check_ack(now, from.path, sent,
-                                   checked.padding == tcp_fallback::Check::kPaddingMax);
+  link->selector->handle_check_ack(now, from.path, sent);
 }
 
 void TransportManager::retain_connection(const Session& session, const Link& link) {

@@ -7,8 +7,8 @@ namespace {
 
 constexpr Nanoseconds kSelectorTick = 250ms;
 constexpr Nanoseconds kUrgentSelectorTick = 100ms;
-constexpr Nanoseconds kTickDelayMax = 30ms;  // a later timer shows a shortage of CPU time
 constexpr Nanoseconds kBusyWindow = 3s;
+constexpr double kCheckRate = 500;  // bytes per second, of small or of padded checks at full pace
 // How long to keep an idle peer's state.
 constexpr Nanoseconds kLinkRetention = 10min;
 constexpr Nanoseconds kUnidentifiedDialInterval = 3s;
@@ -23,40 +23,7 @@ bool has_traffic(Instant now, const Session& session) {
   return now - last < kSelectorTick + kUrgentSelectorTick;
 }
 
-// Ignores flows of small real-time packets. With duplication they can look like a bulk transfer,
-// but they need no more bandwidth.
-tcp_fallback::FlowSample ignore_small_packets(tcp_fallback::FlowSample flow,
-                                              std::uint32_t packets) {
-  constexpr double kSmallBytes = 250;
-  if (flow.is_paced && flow.delivered + flow.lost < kSmallBytes * packets)
-    flow.delivered = flow.lost = 0;
-  return flow;
-}
-
 }  // namespace
-
-tcp_fallback::Load TransportManager::LoadMeter::sample(Instant now, const Session& session) {
-  const double out = sent.update(session.tx_total());
-  const double in = received.update(session.rx_total());
-  const SessionRepair* const repair = session.repair.get();
-  const std::uint32_t packets = repair ? paced.update(repair->sent) : 0;
-  const std::uint32_t packets_in = repair ? paced_received.update(repair->received) : 0;
-  // A few numbered packets also accompany traffic on the fast path.
-  constexpr double kPacketBytesMax = 1500;
-  const bool is_paced = session.is_managed() || packets * kPacketBytesMax > out / 2;
-  const double lost = repair ? paced_lost.update(repair->lost) : 0;
-  // Use the higher of two estimates: the peer reports only sustained loss, whereas the pacer sees
-  // all loss.
-  const double out_loss = std::max(now < reported_until ? reported_loss : 0,
-                                   is_paced && lost < packets ? lost / packets : 0);
-  const LossMeter::Snapshot count = LossMeter::snapshot(session.key_pairs);
-  wire::LossReport gaps = count.since(std::exchange(arrived, count));
-  if (now - session.last_trial() < 2 * kSelectorTick) gaps.lost = 0;
-  return {ignore_small_packets({out * (1 - out_loss), out * out_loss, is_paced}, packets),
-          ignore_small_packets({in, in * gaps.lost / std::max(gaps.sent - gaps.lost, 1u),
-                                packets_in * kPacketBytesMax > in / 2},
-                               gaps.sent)};
-}
 
 bool TransportManager::can_check(const Session& session) {
   return session.has_key_pair && session.is_ready();
@@ -76,7 +43,6 @@ std::optional<Instant> TransportManager::next_timeout() const {
 
 void TransportManager::handle_timeout(Instant now) {
   if (!config_.tcp || now < next_tick_) return;
-  if (now - next_tick_ > kTickDelayMax) overloaded_at_ = now;
   next_tick_ = now + kSelectorTick;
   if (config_.hub) {  // its other sessions have no agents
     for (const auto& [handle, hub] : sessions_.hubs()) measure(now, *hub);
@@ -100,18 +66,15 @@ void TransportManager::measure(Instant now, const Session& session) {
   if (!is_busy && !session.is_to_hub() && !find_link(session)) return;
   Link& link = ensure_link(now, session);
   Link& hop = ensure_link(now, sessions_.first_hop(session));
-  tcp_fallback::Load load = link.meter.sample(now, session);
-  load.out.is_relayed = load.in.is_relayed = &hop != &link;
-  if (is_busy || &hop == &link) hop.load.add(load);
+  const std::uint64_t total = session.tx_total() + session.rx_total();
+  const std::uint64_t bytes = total - std::min(total, std::exchange(link.counted_bytes, total));
+  if (is_busy) hop.rate.add(now, static_cast<double>(bytes));
   if (is_busy) link.busy_at = hop.busy_at = now;
 }
 
 tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instant now,
                                                                           const Session& session,
-                                                                          Link& link) const {
-  link.load.is_overloaded |= is_overloaded(now);
-  link.load.is_on_trial = PathManager::is_trying_alternatives(now, session);
-  const tcp_fallback::Load load = std::exchange(link.load, {});
+                                                                          const Link& link) const {
   const bool is_direct = link.udp && link.udp->path == kSocket;
   // A hub that rejects this node is reachable, so the backoff does not count as an outage.
   const bool recently_rejected =
@@ -119,17 +82,17 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
       now - *session.last_activity() < kRejectedBackoff + idle_.backoff() + kHubEndpointTimeout;
   const bool is_up = !session.is_to_hub() || session.is_to_online_hub();
   const Instant data{session.traffic->expected_received_ns.load()};
-  return {
-      .can_check = is_up && can_check(session),
-      // TCP would take the route that the detour avoids.
-      .is_direct = is_direct || PathManager::is_bypassing(session),
-      .is_busy = now - link.busy_at < kBusyWindow,
-      .is_offline = !is_up && !recently_rejected,
-      .heartbeat_overdue = session.is_heartbeat_overdue(now),
-      .last_received = is_up ? std::max(data, link.last_tcp_activity) : session.last_activity(),
-      .last_ack = HubClient::last_data_ack(session),
-      .load = is_direct && link.udp->endpoint.address.is_loopback() ? tcp_fallback::Load() : load,
-      .backoff = idle_.backoff()};
+  return {.can_check = is_up && can_check(session),
+          // TCP would take the route that the detour avoids.
+          .is_direct = is_direct || PathManager::is_bypassing(session),
+          .is_busy = now - link.busy_at < kBusyWindow,
+          .is_offline = !is_up && !recently_rejected,
+          .heartbeat_overdue = session.is_heartbeat_overdue(now),
+          .last_received = is_up ? std::max(data, link.last_tcp_activity) : session.last_activity(),
+          .last_ack = HubClient::last_data_ack(session),
+          .is_sparse = path::is_sparse_rate(link.rate.value()),
+          .stretch = paths_.measurement_budget().stretch(kCheckRate, link.rate.value()),
+          .backoff = idle_.backoff()};
 }
 
 void TransportManager::run_selector(Instant now, Session& session, Link& link) {
@@ -170,19 +133,6 @@ void TransportManager::send_checks(Instant now, Session& session, Link& link,
     }
   } else if (actions.check_udp && link.udp) {
     send(session, *link.udp, check);
-  }
-  for (int i = 0; i < actions.burst && link.udp; ++i) {
-    send(session, *link.udp,
-         tcp_fallback::Check{check.timestamp, check.mode, 0, 0, check.kPaddingMax});
-  }
-  if (actions.fill && actions.fill->is_outbound) {
-    commands_.push_back(
-        {Command::Kind::kSendFiller, *link.tcp, actions.fill->bytes, now + actions.fill->time});
-  } else if (actions.fill) {
-    send(session, {kTcp, *link.tcp},
-         tcp_fallback::Check{check.timestamp, check.mode,
-                             static_cast<std::uint32_t>(actions.fill->bytes),
-                             static_cast<std::uint16_t>(actions.fill->time / 1ms)});
   }
 }
 

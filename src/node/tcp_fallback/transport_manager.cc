@@ -8,7 +8,7 @@ TransportManager::Link& TransportManager::ensure_link(Instant now, const Session
   if (!is_new) return link;
   if (session.route && session.route->path != kTcp) link.udp = session.route;
   link.since = now;
-  (void)link.meter.sample(now, session);
+  link.counted_bytes = session.tx_total() + session.rx_total();
   return link;
 }
 
@@ -97,13 +97,6 @@ void TransportManager::uplink_changed(Instant now, Session& session) {
 
 // --- Driver API
 
-void TransportManager::set_socket_load(Instant now, std::uint32_t drops,
-                                       std::size_t backlog_bytes) {
-  constexpr std::size_t kBacklogBytesMax = 256 << 10;
-  if (std::exchange(socket_drops_, drops) != drops || backlog_bytes > kBacklogBytesMax)
-    overloaded_at_ = now;
-}
-
 std::optional<Transmit> TransportManager::poll(const Session& session, Bytes plaintext) {
   const auto queue = pending_.find(session.handle);
   if (queue == pending_.end()) return std::nullopt;
@@ -121,7 +114,6 @@ void TransportManager::handle_report(Instant now, const tcp_fallback::TcpEvent& 
   for (auto& [handle, link] : links_) {
     if (link.tcp == report.to) {
       if (report.kind == Kind::kClosed) drop_connection(now, *find(handle), link);
-      if (report.kind == Kind::kFillerDone) handle_filled(now, *find(handle), link);
     } else if (!link.tcp && std::ranges::count(link.dialed, report.to) > 0) {
       if (report.kind == Kind::kOpen) handle_open(now, *find(handle), link, report.to);
       if (report.kind == Kind::kClosed) link.failure = std::max(link.failure, {report.reason});
@@ -145,11 +137,25 @@ void TransportManager::handle_open(Instant now, Session& session, Link& link, co
   device_.expedite_handshake(now, session.handle);
 }
 
-void TransportManager::handle_filled(Instant now, Session& session, Link& link) {
-  if (!link.selector)
-    return send(session, {kTcp, *link.tcp}, tcp_fallback::CheckAck{.filler_done = true});
-  link.selector->handle_filler_done(now);
+// --- Trials
+
+bool TransportManager::can_try_tcp(const Session& session) const {
+  const Link* const link = find_link(session);
+  if (!link || !link->selector || !session.uses_path(kSocket)) return false;
+  return !session.route->endpoint.address.is_loopback();
+}
+
+std::optional<wireguard::Route> TransportManager::connect(Instant now, Session& session) {
+  Link& link = *find_link(session);
+  link.selector->request_connection(now);
   run_selector(now, session, link);
+  if (!link.tcp || !link.selector || !link.selector->tcp_rtt()) return std::nullopt;
+  return wireguard::Route{kTcp, *link.tcp};
+}
+
+void TransportManager::handle_trial_result(Instant now, Session& session, bool is_tcp_faster) {
+  Link* const link = find_link(session);
+  if (link && link->selector) link->selector->handle_trial_result(now, is_tcp_faster);
 }
 
 }  // namespace ginnel::node

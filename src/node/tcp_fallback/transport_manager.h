@@ -29,8 +29,6 @@ class TransportManager : Component {
   // --- Driver API
   std::optional<tcp_fallback::TcpCommand> poll_command() { return pop_front(commands_); }
   void handle_report(Instant now, const tcp_fallback::TcpEvent& report);
-  // Takes the UDP socket's drop count and backlog, which show whether this host keeps up.
-  void set_socket_load(Instant now, std::uint32_t drops, std::size_t backlog_bytes);
 
   // --- Node API
   // Returns the route to use, given the one proposed by another component.
@@ -49,6 +47,13 @@ class TransportManager : Component {
   void uplink_changed(Instant now, Session& session);
   void remove(wireguard::PeerHandle session);
 
+  // --- Trials
+  // Whether this node may move the session from direct UDP to TCP.
+  bool can_try_tcp(const Session& session) const;
+  // Dials if necessary. Returns the connection once it works. Requires can_try_tcp().
+  std::optional<wireguard::Route> connect(Instant now, Session& session);
+  void handle_trial_result(Instant now, Session& session, bool is_tcp_faster);
+
   // --- Status
   path::Explanation explanation(const Session& session) const;
   // Returns nullopt if the session's first hop uses UDP.
@@ -66,15 +71,6 @@ class TransportManager : Component {
   // Per session; excess frames are dropped.
   static constexpr std::size_t kPendingFramesMax = 64;
 
-  // Derives the load since the last sample from a session's counters.
-  struct LoadMeter {
-    CounterDelta sent, received;  // bytes
-    LossMeter::Snapshot arrived;
-    double reported_loss = 0;  // outbound, 0..1
-    Instant reported_until{};
-    CounterDelta paced, paced_lost, paced_received;  // packets
-    tcp_fallback::Load sample(Instant now, const Session& session);
-  };
   // Exists only for hub sessions and sessions with traffic or a connection.
   struct Link {
     std::optional<wireguard::Route> udp;
@@ -87,11 +83,11 @@ class TransportManager : Component {
     std::uint64_t timestamp = 0;                                // of the leader's newest check
     std::vector<Endpoint> dialed;
     std::optional<Endpoint> observed;  // TCP source as seen by the hub
-    Instant next_dial, next_fill;      // rate limits on peer requests
+    Instant next_dial;                 // rate limit on peer requests
     Instant busy_at;
     Instant last_tcp_activity;
-    LoadMeter meter;
-    tcp_fallback::Load load;  // since the last tick, including relayed traffic
+    std::uint64_t counted_bytes = 0;  // of the session's own traffic
+    path::RecentRate rate;            // including relayed traffic
   };
   struct PendingFrame {
     wireguard::Route route;
@@ -107,16 +103,14 @@ class TransportManager : Component {
   void set_connection(Instant now, Link& link, const Endpoint& connection);
   void drop_connection(Instant now, Session& session, Link& link);
   void handle_open(Instant now, Session& session, Link& link, const Endpoint& to);
-  void handle_filled(Instant now, Session& session, Link& link);
 
   // leader.cc
   bool is_leader(const Session& session) const;
   static bool can_check(const Session& session);
-  bool is_overloaded(Instant now) const { return overloaded_at_ > now - 250ms; }
   void measure(Instant now, const Session& session);
   void run_selector(Instant now, Session& session, Link& link);
   tcp_fallback::TransportSelector::Inputs selector_inputs(Instant now, const Session& session,
-                                                          Link& link) const;
+                                                          const Link& link) const;
   void send_checks(Instant now, Session& session, Link& link,
                    const tcp_fallback::TransportSelector::Actions& actions);
   void dial_hub(Instant now, const Session& hub, Link& link);
@@ -152,8 +146,6 @@ class TransportManager : Component {
   std::map<wireguard::PeerHandle, std::list<PendingFrame>> pending_;
   std::list<Command> commands_;
   path::ProbeBudget dial_budget_{{}};  // separate from the UDP probe budget
-  std::uint32_t socket_drops_ = 0;
-  std::optional<Instant> overloaded_at_;
   Instant next_tick_;
   std::optional<Instant> next_unidentified_dial_;
 };

@@ -8,6 +8,12 @@ namespace {
 // Keep trying for a direct path this long after the last packet.
 constexpr Nanoseconds kDemandWindow = 30s;
 constexpr Nanoseconds kInUseWindow = 5s;
+// Sparse traffic often gets no reply, and a probe for each packet would triple its cost. Its path
+// is checked only after this much silence.
+constexpr Nanoseconds kSparseSilence = 3s;
+constexpr Nanoseconds kAckSampleInterval = 500ms;
+// WireGuard, UDP and IP headers, and the average padding.
+constexpr double kProbeOverheadBytes = 68;
 // Pad probes to the response size to prevent amplification.
 constexpr std::size_t kSmallPadding = ProbeResponse::kBytes - Probe::kFixedBytes;
 
@@ -28,6 +34,7 @@ ProbeResponse response_to(const Probe& probe, PathId path, const Endpoint& from,
 PathAgent::PathAgent(Instant now, const Config& config, ProbeBudget& budget, Rng rng)
     : config_(config),
       budget_(budget),
+      share_(config.measurement_budget),
       rng_(std::move(rng)),
       switched_at_(now),
       now_(now),
@@ -138,8 +145,21 @@ void PathAgent::handle_sent(Instant now, PathId path, const Endpoint& to) {
   on_used(now);
   ProbedPath* const used = find_path(path, to);
   if (!used) return;
-  used->monitor.expect_reply(now);
-  used->mtu.on_used(now);
+  if (!is_sparse(now) || used->monitor.last_received() <= now - kSparseSilence)
+    used->monitor.expect_reply(now);
+}
+
+void PathAgent::handle_large_sent(Instant now) {
+  if (ProbedPath* const used = active_path()) used->mtu.on_used(now, share_.mtu_stretch());
+}
+
+void PathAgent::handle_acked(Instant now, Nanoseconds rtt) {
+  if (observations_.acked_at > now - kAckSampleInterval) return;
+  ProbedPath* const used = active_path();
+  if (!used) return;
+  observations_.acked_at = now;
+  used->monitor.add_rtt(rtt);
+  investigate_change(now, *used, used->monitor.estimate(now).quality, rtt);
 }
 
 void PathAgent::handle_authenticated(Instant now, PathId path, const Endpoint& from) {
@@ -227,6 +247,12 @@ void PathAgent::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kRoundEnd, now)) end_round(now);
   if (timers_.take_expired(Timer::kRetry, now) && now < demand_until_) start_round(now);
   const bool was_validated = selected_pair() && selected_pair()->is_validated();
+  // Without acknowledgments, a missing reply may be the only sign that large packets are lost.
+  if (ProbedPath* const used = active_path(); used && !used->mtu.is_doubted()) {
+    const bool is_overdue = used->monitor.silence(now) >= 400ms;
+    if (is_overdue && share_.try_spend(static_cast<double>(used->mtu.confirmed())))
+      used->mtu.doubt();
+  }
   for (CandidatePair& pair : pairs_) {
     if (pair.poll_due(now, usage_of(pair))) send_probe(now, pair, 0);
     if (!pair.is_validated()) continue;
@@ -271,7 +297,8 @@ std::optional<std::size_t> PathAgent::poll_padded_probe(Instant now, ProbedPath&
 std::optional<Instant> PathAgent::next_probe(const RelayPath& relay) const {
   const bool is_active = &relay == active_path();
   const bool is_needed = relay.nominations > 0 || (in_use() && (is_active || !has_direct_path()));
-  return is_needed ? std::optional(relay.next_probe(now_, is_active)) : std::nullopt;
+  return is_needed ? std::optional(relay.next_probe(now_, is_active, share_.stretch(now_)))
+                   : std::nullopt;
 }
 
 void PathAgent::service_relay(Instant now, RelayPath& relay) {
@@ -306,7 +333,11 @@ void PathAgent::send_probe(Instant now, CandidatePair& pair, std::size_t mtu_byt
 
 std::optional<Transmit> PathAgent::poll_transmit(Instant now, Bytes slot) {
   now_ = now;
-  return outgoing_.poll(slot);
+  const auto transmit = outgoing_.poll(slot);
+  // A small probe has a response of the same size. Larger ones keep their own pace.
+  if (transmit && transmit->size <= wire::kFrameHeaderBytes + ProbeResponse::kBytes)
+    share_.record_probe(now, 2 * (static_cast<double>(transmit->size) + kProbeOverheadBytes));
+  return transmit;
 }
 
 std::optional<PathAgent::Event> PathAgent::poll_event() {
@@ -371,7 +402,13 @@ CandidatePair* PathAgent::add_pair(Instant now, const Candidate& candidate) {
 bool PathAgent::in_use() const { return used_at_ && now_ - *used_at_ < kInUseWindow; }
 
 CandidatePair::Usage PathAgent::usage_of(const CandidatePair& pair) const {
-  return {.selected = &pair == selected_pair(), .in_use = in_use(), .keepalive = config_.keepalive};
+  return {
+      .selected = &pair == selected_pair(),
+      .in_use = in_use(),
+      .keepalive = config_.keepalive,
+      .stretch = share_.stretch(now_),
+      .is_sparse = is_sparse(now_),
+      .has_acks = observations_.acked_at > now_ - kInUseWindow && !share_.is_investigating(now_)};
 }
 
 }  // namespace ginnel::path

@@ -25,6 +25,7 @@
 #include "proto/path/candidate_pair.h"
 #include "proto/path/delivery_meter.h"
 #include "proto/path/drop.h"
+#include "proto/path/measurement_budget.h"
 #include "proto/path/outgoing.h"
 #include "proto/path/probe_budget.h"
 #include "proto/path/reason.h"
@@ -43,6 +44,8 @@ struct Config {
   Preference preference = Preference::kAuto;
   bool is_leader = false;  // true at exactly one end
   bool is_to_hub = false;  // its addresses need no hole punching, and may be the only paths
+  // Shared by all agents of a node, and outlives them. Null for no limit.
+  MeasurementBudget* measurement_budget = nullptr;
 };
 
 // The leader's latest measurement of one path, for `ginnel why`.
@@ -145,6 +148,11 @@ class PathAgent {
   void set_traffic(Instant now, Instant used_at, const Traffic& traffic);
   // Reports that data was sent.
   void handle_sent(Instant now, PathId path, const Endpoint& to);
+  // These report on the selected path: a packet that a smaller MTU would drop, the RTT of
+  // acknowledged data, and lost data.
+  void handle_large_sent(Instant now);
+  void handle_acked(Instant now, Nanoseconds rtt);
+  void handle_lost(Instant now);
   // Reports an authenticated packet. A new source address is validated before use, unless there is
   // no other path.
   void handle_authenticated(Instant now, PathId path, const Endpoint& from);
@@ -176,9 +184,9 @@ class PathAgent {
   // Whether this end leads, and the NATs do not explain why there is no direct path.
   bool suspects_blocked_flow() const;
   bool is_peer_harder_to_reach() const;
-  bool expects_fresh_port_trial(Instant now) const;
 
   // --- queries
+  bool is_sparse(Instant now) const { return share_.is_sparse(now); }
   const std::optional<SelectedPath>& selected() const { return active_; }
   const std::optional<SelectedPath>& default_path() const { return selected_; }
   PathKind kind() const { return active_ ? active_->kind : PathKind::kNone; }
@@ -226,6 +234,11 @@ class PathAgent {
     Nanoseconds routine_interval{}, early_interval{};
     bool is_due(Instant now, bool is_promising) const;
     void extend(Instant now, const TrialPlan& plan, const TrialResult& result);
+  };
+  enum class TrialReason {
+    kNone,
+    kRelayed,
+    kThrottled,  // the node's total rate has collapsed, or the path is policed
   };
   struct PendingTrial {
     TrialRequest request;
@@ -304,6 +317,8 @@ class PathAgent {
   void on_used(Instant now);
 
   // agent_detour.cc
+  void investigate_change(Instant now, const ProbedPath& path, const std::optional<Quality>& known,
+                          Nanoseconds rtt);
   void on_measured(Instant now);
   bool should_measure(Instant now) const;
   Preference joint_preference() const { return std::max(config_.preference, remote_preference_); }
@@ -319,6 +334,8 @@ class PathAgent {
   std::optional<Measurement> measurement(PathId path) const;
 
   // agent_trial.cc
+  void detect_policer(Instant now, Nanoseconds rtt);
+  TrialReason trial_reason(Instant now) const;
   bool is_fresh_port_due(Instant now) const;
   void request_trial(const SelectedPath& route, TrialPlan plan);
   bool verify_capacity(Instant now, const SelectedPath& route);
@@ -340,6 +357,7 @@ class PathAgent {
 
   Config config_;
   ProbeBudget& budget_;
+  MeasurementShare share_;
   Rng rng_;
   CandidateFilter filter_;
   stun::NatClass local_nat_;
@@ -387,7 +405,13 @@ class PathAgent {
   Instant unsaturated_at_;  // when the active path last had spare capacity
   Instant ramping_until_;   // the winner of a trial is kept until then
   std::optional<PendingTrial> trial_;
-  TrialBackoff port_backoff_;
+  TrialBackoff port_backoff_, tcp_backoff_;
+  // What is known about the selected path. A move resets it.
+  struct Observations {
+    bool has_carried_traffic = false;
+    std::optional<Instant> acked_at, queued_at, policed_at;
+    std::optional<Nanoseconds> min_rtt;
+  } observations_;
   double peak_since_port_trial_ = 0;
   std::optional<Endpoint> successor_;  // of the direct path
   std::uint64_t compared_bytes_ = 0;   // traffic at the last compare_paths()

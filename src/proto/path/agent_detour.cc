@@ -22,6 +22,15 @@ constexpr int kFirstProbes = 8;
 constexpr Nanoseconds kBypassGrace = 60s;
 // Hysteresis: a path that has narrowly lost a trial must not come back for its lower cost.
 constexpr double kWinnerBonus = 1.12;
+// Sparse traffic pays for too few samples to compare paths. They are measured at the full rate for
+// this long after a change, and for a little longer while a decision is pending.
+constexpr Nanoseconds kInvestigationTime = 20s, kDecisionTime = 3s;
+// A hub forgets the direct path of a detour after three seconds without a MEASURE.
+constexpr double kHubDetourStretchMax = 2;
+
+std::uint64_t total_bytes(const Traffic& traffic) {
+  return traffic.sent_bytes + traffic.received_bytes;
+}
 
 // MEASURE and PROBE are numbered separately, but share a path's monitor.
 std::uint64_t measure_id(std::uint32_t sequence) { return std::uint64_t{1} << 32 | sequence; }
@@ -31,13 +40,30 @@ std::uint64_t measure_id(std::uint32_t sequence) { return std::uint64_t{1} << 32
 void PathAgent::set_traffic(Instant now, Instant used_at, const Traffic& traffic) {
   if (now >= measure_until_) unsaturated_at_ = now;
   measure_until_ = used_at + kTrafficWindow;
-  traffic_ = traffic;
+  const std::uint64_t before = total_bytes(std::exchange(traffic_, traffic));
+  // The counters of the first report may cover a long time before this agent existed.
+  if (before > 0 && total_bytes(traffic) > before)
+    share_.record_traffic(now, static_cast<double>(total_bytes(traffic) - before));
+  if (now < measure_until_ && !std::exchange(observations_.has_carried_traffic, true))
+    share_.investigate(now, kInvestigationTime);
   if (should_measure(now) && !timers_.is_set(Timer::kMeasure)) timers_.set(Timer::kMeasure, now);
 }
 
+void PathAgent::investigate_change(Instant now, const ProbedPath& path,
+                                   const std::optional<Quality>& known, Nanoseconds rtt) {
+  if (!known || !should_measure(now)) return;
+  const Margin margin = kAutoMargins.to_start;
+  const bool favors_move =
+      &path == active_path() ? margin.is_met(known->high_rtt, rtt) : margin.is_met(rtt, known->rtt);
+  if (favors_move) share_.investigate(now, kInvestigationTime);
+}
+
+void PathAgent::handle_lost(Instant now) {
+  if (should_measure(now)) share_.investigate(now, kDecisionTime);
+}
+
 bool PathAgent::should_measure(Instant now) const {
-  return config_.is_leader && now < measure_until_ &&
-         (detour_ || has_direct_path() || relays_.size() > 1);
+  return config_.is_leader && now < measure_until_ && active_.has_value();
 }
 
 bool PathAgent::is_pinned() const {
@@ -124,10 +150,11 @@ void PathAgent::compare_paths(Instant now) {
   timers_.set(Timer::kMeasure, now + kContenderInterval);
   if (has_direct_path()) direct_seen_at_ = now;
   if (now - direct_seen_at_ > kBypassGrace) is_bypassing_ = false;
-  // Without a relay, only a fresh port could do better, and only under load.
-  const std::uint64_t bytes = traffic_.sent_bytes + traffic_.received_bytes;
+  // With a single path, only a fresh port or TCP could do better, and only under load.
+  const std::uint64_t bytes = total_bytes(traffic_);
   const auto recent = static_cast<double>(bytes - std::exchange(compared_bytes_, bytes));
-  if (relays_.empty() && recent < PathMonitor::kLightLoad * to_seconds(kContenderInterval)) return;
+  const bool has_choice = detour_ || relays_.size() + has_direct_path() > 1;
+  if (!has_choice && recent < PathMonitor::kLightLoad * to_seconds(kContenderInterval)) return;
   const Options all = detour_options(now);
   const Policy policy{.over_rank = joint_preference() == Preference::kFastest ? kFastestMargins
                                                                               : kAutoMargins};
@@ -149,8 +176,12 @@ void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict v
   const bool is_watched = route == selected_ || route == active_ || survey.probes < kFirstProbes;
   Nanoseconds interval = is_watched ? kMeasureInterval : kSurveyInterval;
   if (verdict == Verdict::kMeasuring && route.path != kSocket) interval = kContenderInterval;
+  if (verdict == Verdict::kMeasuring || survey.probes == 0) share_.investigate(now, kDecisionTime);
+  double stretch = share_.stretch(now);
+  if (config_.is_to_hub && detour_ && route.path == kSocket)
+    stretch = std::min(stretch, kHubDetourStretchMax);
   const bool announces = route == active_ && survey.probed_at < detour_changed_at_;
-  if (!announces && survey.probed_at > now - interval) return;
+  if (!announces && survey.probed_at > now - stretched(interval, stretch)) return;
   survey.probed_at = now;
   // The second probe reports the result of the first to the follower.
   survey.probes = survey.result ? kFirstProbes : std::min(survey.probes + 1, kFirstProbes);
@@ -177,8 +208,13 @@ Result<void, Drop> PathAgent::handle_measure_ack(Instant now, PathId path, const
   remote_preference_ = ack->preference;
   if (probed == active_path()) meter_.update(now, traffic_, remote_traffic_);
   const Load load = load_on(now, *probed);
-  probed->monitor.on_response(now, id, load);
-  if (probed == active_path()) record_throughput(now, probed->monitor, load);
+  const auto known = probed->monitor.estimate(now).quality;
+  const Nanoseconds rtt = probed->monitor.on_response(now, id, load)->rtt;
+  investigate_change(now, *probed, known, rtt);
+  if (probed == active_path()) {
+    record_throughput(now, probed->monitor, load);
+    detect_policer(now, rtt);
+  }
   const Quality quality = *probed->monitor.estimate(now).quality;
   std::optional<Measurement>& result = surveys_[path].result;
   result = {path, quality.rtt, quality.loss(), result && result->carries_less, now};
@@ -241,7 +277,9 @@ std::vector<Measurement> PathAgent::measurements(Instant now) const {
   std::vector<Measurement> out;
   for (const auto& [path, survey] : surveys_) {
     if (path == kSocket && !has_direct_path() && !is_bypassing()) continue;
-    if (survey.result && (detour_ || now - survey.result->at <= PathMonitor::kLossWindow))
+    if (survey.result &&
+        (detour_ || now - std::max(survey.result->at, measure_until_ - kTrafficWindow) <=
+                        PathMonitor::kLossWindow))
       out.push_back(*survey.result);
   }
   return out;

@@ -130,6 +130,7 @@ void PathAgent::update_active(Instant now, Verdict verdict) {
   if (const auto previous = std::exchange(active_, next); previous != next) {
     if (previous && verdict >= Verdict::kPinned) explanation_ = {.last_change = verdict};
     unsaturated_at_ = now;
+    observations_ = {};
     if (next) active_path()->monitor.forget_load();
     if (next && next->path != kSocket) active_path()->mtu.start(now);
     has_moved_ = true;

@@ -21,6 +21,13 @@ constexpr double kPromisingRatio = 1.35;
 constexpr double kSharedRatio = 0.75;
 // No trial starts during a dip, which any alternative would beat.
 constexpr double kSteadyRatio = 0.9;
+// Congestion control soon stays below a policer's rate, so its losses are remembered.
+constexpr double kPolicerLoss = 0.05;
+constexpr Nanoseconds kPolicerMemory = 60s;
+// A relay that was never compared may be much wider than a direct path that looks healthy.
+constexpr Nanoseconds kComparisonLifetime = 30min;
+// Voice and interactive traffic stay below this rate, and would suffer from TCP's ordering.
+constexpr double kTcpTrialRateMin = 32'000;
 
 }  // namespace
 
@@ -38,7 +45,9 @@ void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
     early_interval /= 2;
   }
   early_at = now + early_interval;
-  if (plan.is_fresh_port || result.trains > 1) {
+  if (plan.goal == TrialPlan::Goal::kTcp) {
+    routine_interval = std::clamp(3 * routine_interval, kFreshPortIntervalMin, kTrialIntervalMax);
+  } else if (plan.is_fresh_port || result.trains > 1) {
     const Nanoseconds min =
         plan.is_fresh_port && result.rate ? kFreshPortIntervalMin : kTrialIntervalMin;
     routine_interval = std::clamp(3 * routine_interval, min, kTrialIntervalMax);
@@ -58,9 +67,22 @@ bool PathAgent::is_fresh_port_due(Instant now) const {
   return port_backoff_.is_due(now, meter_.delivered() < kThrottledRatio * peak_since_port_trial_);
 }
 
-bool PathAgent::expects_fresh_port_trial(Instant now) const {
-  return should_measure(now) && now - unsaturated_at_ > 1s && is_fresh_port_due(now) &&
-         meter_.delivered() <= TrialPlan::kRateMax;
+// A full link delays packets before it drops them, and a policer does not (Flach et al., "An
+// Internet-wide analysis of traffic policing", 2016).
+void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
+  Observations& seen = observations_;
+  seen.min_rtt = std::min(rtt, seen.min_rtt.value_or(rtt));
+  if (rtt > *seen.min_rtt * 9 / 8 + 10ms) seen.queued_at = now;
+  if (seen.queued_at > now - DeliveryMeter::kWindow) return;
+  // While the rate rises, the data in flight looks like loss.
+  if (meter_.offered() < PathMonitor::kLightLoad || meter_.is_rising()) return;
+  if (meter_.loss() > kPolicerLoss) seen.policed_at = now;
+}
+
+PathAgent::TrialReason PathAgent::trial_reason(Instant now) const {
+  if (share_.has_node_collapsed() || observations_.policed_at > now - kPolicerMemory)
+    return TrialReason::kThrottled;
+  return active_->path == kSocket ? TrialReason::kNone : TrialReason::kRelayed;
 }
 
 void PathAgent::request_trial(const SelectedPath& route, TrialPlan plan) {
@@ -77,7 +99,8 @@ bool PathAgent::verify_capacity(Instant now, const SelectedPath& route) {
   if (trial_) return false;
   const Survey& survey = surveys_[route.path];
   if (now < survey.tried_until) return true;
-  if (survey.backoff.is_due(now, true)) request_trial(route, {.goal = TrialPlan::Goal::kMeasure});
+  if (share_.allows_trial() && survey.backoff.is_due(now, true))
+    request_trial(route, {.goal = TrialPlan::Goal::kMeasure});
   return false;
 }
 
@@ -87,19 +110,28 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (trial_ || !is_saturated(now) || meter_.is_rising()) return;
   if (rate < kSteadyRatio * active_path()->monitor.estimate(now).rate) return;
   if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
+  if (!share_.allows_trial()) return;
+  const TrialReason reason = trial_reason(now);
+  const bool tries_port = reason != TrialReason::kNone && is_fresh_port_due(now);
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
-  if (active_->path == kSocket && is_fresh_port_due(now))
-    return request_trial(*selected_, fresh_port);
+  if (active_->path == kSocket && tries_port) return request_trial(*selected_, fresh_port);
   for (std::size_t i = 0; i < all.routes.size(); ++i) {
     const SelectedPath& route = all.routes[i];
     const Option& option = all.options[i];
     if (route.path == active_->path || option.health != Health::kAlive) continue;
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
-    if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
+    const Survey& survey = surveys_[route.path];
+    const bool is_known =
+        survey.tried_until != Instant{} && now - survey.tried_until < kComparisonLifetime;
+    if (reason == TrialReason::kNone && is_known) continue;
+    if (survey.backoff.is_due(now, option.capacity > kPromisingRatio * rate))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
-  if (is_fresh_port_due(now)) request_trial(*selected_, fresh_port);
+  if (tries_port) return request_trial(*selected_, fresh_port);
+  if (reason == TrialReason::kThrottled && rate >= kTcpTrialRateMin &&
+      tcp_backoff_.is_due(now, false))
+    request_trial(*active_, {.goal = TrialPlan::Goal::kTcp});
 }
 
 std::optional<TrialRequest> PathAgent::poll_trial() {
@@ -111,6 +143,7 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   const auto trial = std::exchange(trial_, std::nullopt);
   if (!trial) return;
   const auto& [route, plan] = trial->request;
+  if (plan.goal == TrialPlan::Goal::kTcp) return tcp_backoff_.extend(now, plan, result);
   ProbedPath* const tried = find_path(route);
   if (!tried) return;
   Survey& survey = surveys_[route.path];

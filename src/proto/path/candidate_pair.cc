@@ -1,6 +1,7 @@
 #include "proto/path/candidate_pair.h"
 
 #include "base/timers.h"
+#include "proto/path/measurement_budget.h"
 
 namespace ginnel::path {
 
@@ -127,9 +128,15 @@ Instant CandidatePair::validated_probe_due(const Usage& usage) const {
                           : *since + std::max(kFirstCheckAfter, rtt_wait);
   }
   const Instant last_receive = monitor.last_received().value_or(since_);
-  if (!usage.selected) return last_probe_ + kBackupProbeInterval;
+  // A backup path is only of use while its NAT mappings last.
+  if (!usage.selected)
+    return last_probe_ + (usage.is_sparse ? kSparseBackupProbeInterval : kBackupProbeInterval);
   if (!usage.in_use) return last_receive + usage.keepalive;
-  return std::min(last_receive + kHeartbeatInterval, *monitor.last_probe() + kRttProbeInterval);
+  const Nanoseconds silence = usage.is_sparse ? usage.keepalive : kHeartbeatInterval;
+  // With acknowledgments, probes only serve the comparison with the backup paths.
+  const Nanoseconds interval = usage.has_acks ? kBackupProbeInterval : kRttProbeInterval;
+  return std::min(last_receive + silence,
+                  *monitor.last_probe() + stretched(interval, usage.stretch));
 }
 
 bool CandidatePair::poll_due(Instant now, const Usage& usage) {

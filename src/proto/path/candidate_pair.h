@@ -39,7 +39,7 @@ class CandidatePair : public ProbedPath {
   static constexpr Nanoseconds kDeadProbeInterval = 2s;
   static constexpr Nanoseconds kDeadProbeDuration = 120s;
   // For validated but unselected paths, while the peer is active.
-  static constexpr Nanoseconds kBackupProbeInterval = 10s;
+  static constexpr Nanoseconds kBackupProbeInterval = 10s, kSparseBackupProbeInterval = 25s;
   static constexpr Nanoseconds kRttProbeInterval = 2s;
   static constexpr Nanoseconds kHeartbeatInterval = 1s;  // of silence on the path in use
 
@@ -55,6 +55,9 @@ class CandidatePair : public ProbedPath {
     bool selected = false;
     bool in_use = false;
     Nanoseconds keepalive{15s};
+    double stretch = 1;      // of the routine intervals
+    bool is_sparse = false;  // keepalives replace heartbeats
+    bool has_acks = false;   // they supply the RTT
   };
 
   CandidatePair(Instant now, const Options& options)

@@ -20,6 +20,7 @@ class DeliveryMeter {
   bool is_rising() const;
   // Whether more than a fifth of the data does not arrive.
   bool is_overloaded() const { return average_.received < 0.8 * average_.sent; }
+  double loss() const { return average_.sent > 0 ? 1 - average_.received / average_.sent : 0; }
 
  private:
   struct Reading {

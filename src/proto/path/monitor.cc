@@ -57,13 +57,17 @@ std::optional<PathMonitor::Sample> PathMonitor::on_response(Instant now, std::ui
   on_received(now);
   const Sample out{std::max(now - probe->at - ack_delay, 0ns), probe->padded_bytes};
   probe->rtt = out.rtt;
-  // Samples are capped so that a stall does not inflate the estimate.
-  const Nanoseconds capped = std::min(out.rtt, at_least_3_rtt(kTimeout));
-  probe->is_late = rtt_ && capped < out.rtt;
-  rtt_ = rtt_ ? *rtt_ + (capped - *rtt_) / 8 : capped;
+  probe->is_late = rtt_ && out.rtt > at_least_3_rtt(kTimeout);
+  add_rtt(out.rtt);
   (out.padded_bytes > 0 ? unanswered_data_probes_ : unanswered_) = 0;
   if (out.padded_bytes == 0) attribute(now, static_cast<std::size_t>(probe - sent.begin()), load);
   return out;
+}
+
+// Samples are capped so that a stall does not inflate the estimate.
+void PathMonitor::add_rtt(Nanoseconds sample) {
+  const Nanoseconds capped = std::min(sample, at_least_3_rtt(kTimeout));
+  rtt_ = rtt_ ? *rtt_ + (capped - *rtt_) / 8 : capped;
 }
 
 std::optional<Instant> PathMonitor::next_data_probe() const {

@@ -34,6 +34,8 @@ class PathMonitor {
   // Returns nullopt for an unknown or duplicate response. `ack_delay` is as reported by the peer.
   std::optional<Sample> on_response(Instant now, std::uint64_t id, const Load& load = {},
                                     Nanoseconds ack_delay = 0ns);
+  // Adds a sample from another source, such as acknowledgments, to rtt().
+  void add_rtt(Nanoseconds sample);
   bool is_outstanding(std::uint64_t id) const;  // of an unpadded probe
   std::optional<Instant> last_probe() const { return last_probe_; }
   // Returns when to send a probe of kMtuMinBytes, if the last one is unanswered.

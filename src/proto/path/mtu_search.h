@@ -1,5 +1,5 @@
-// Path MTU discovery with padded probes, searching downward from the interface MTU. While the path
-// is in use, the result is reconfirmed and larger sizes are retried periodically.
+// Path MTU discovery with padded probes, searching downward from the interface MTU. While large
+// packets are in use, the result is reconfirmed and larger sizes are retried periodically.
 //
 //   interface -> 1480 -> 1400 -> 1280 -> 576 -> lost: inconclusive, assume 1280
 //                                         | acked
@@ -49,18 +49,24 @@ class MtuSearch {
     start_step(now, max_size_);
   }
   void stop() { next_.reset(); }
-  // Call when the path carries data. Restarts probing if the result is stale.
-  void on_used(Instant now) {
+  // Call when the path carries a large packet. Restarts probing if the result is stale. `stretch`
+  // multiplies the routine intervals.
+  void on_used(Instant now, double stretch = 1) {
     if (!reconfirm_at_ || running()) return;
-    if (now - searched_at_ >= kSearchInterval) {
+    const double postponed = is_doubted_ ? 0 : stretch - 1;
+    if (now - searched_at_ >= kSearchInterval * stretch) {
       start(now);
-    } else if (now >= *reconfirm_at_) {
+    } else if (now - *reconfirm_at_ >= kConfirmInterval * postponed) {
       start_step(now, size_);
     }
   }
+  // Reports a loss that may be due to size, so that the next confirmation is not postponed.
+  void doubt() { is_doubted_ = true; }
+  bool is_doubted() const { return is_doubted_; }
   // Marks the result as stale, so that the next use of the path reconfirms it.
   void expire(Instant now) {
     if (reconfirm_at_) reconfirm_at_ = now;
+    doubt();
   }
   bool running() const { return next_.has_value(); }
   // Returns true once a search has completed.
@@ -127,7 +133,7 @@ class MtuSearch {
     next_ = now + wait;
     if (++path_checks_ <= kTries) return kMtuMinBytes;
     settle(now, confirmed_);
-    reconfirm_at_ = now;  // inconclusive, so try again if there is still traffic
+    expire(now);  // inconclusive, so try again if there is still traffic
     return std::nullopt;
   }
   bool is_probe_size(std::size_t size) const {
@@ -147,6 +153,7 @@ class MtuSearch {
   void settle(Instant now, std::size_t size) {
     size_ = size;
     reconfirm_at_ = now + kConfirmInterval;
+    is_doubted_ = false;
     stop();
   }
   // Loss at kMtuAssumedBytes means either an outage or a very small MTU. A minimum-size probe
@@ -168,6 +175,7 @@ class MtuSearch {
   int tries_ = 0;
   std::uint8_t path_checks_ = 0;
   bool path_works_ = false;
+  bool is_doubted_ = false;
   std::optional<Instant> next_;
   std::optional<Instant> reconfirm_at_;  // set once a search has completed
   Instant searched_at_;                  // start of the last full search

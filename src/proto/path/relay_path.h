@@ -3,6 +3,7 @@
 #include <ginnel/types.h>
 
 #include "base/core.h"
+#include "proto/path/measurement_budget.h"
 #include "proto/path/probed_path.h"
 
 namespace ginnel::path {
@@ -40,12 +41,13 @@ struct RelayPath : ProbedPath {
     if (!relay.carries_traffic()) out.health = std::max(out.health, Health::kDoubtful);
     return out;
   }
-  Instant next_probe(Instant now, bool is_selected) const {
+  Instant next_probe(Instant now, bool is_selected, double stretch) const {
     const auto last = monitor.last_probe(), since = monitor.awaiting_reply_since();
     if (!last || nominations == kNominateMax) return {};
     if (nominations > 0) return *last + kNominateInterval;
     if (monitor.health(now) == Health::kDead) return *last + kDeadProbeInterval;
-    return is_selected && since ? std::max(*since, *last) + 400ms : *last + kProbeInterval;
+    if (is_selected && since) return std::max(*since, *last) + 400ms;
+    return *last + stretched(kProbeInterval, stretch);
   }
 
   Relay relay;

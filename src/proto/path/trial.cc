@@ -19,15 +19,17 @@ constexpr Nanoseconds kTrialStepTimeout = 2500ms, kOldPortTimeout = 1s;
 // Filler displaces cross traffic, so a path that seems to have room may still lose by a wide
 // margin.
 constexpr double kHeadroomRatio = 1.15, kGainOverHeadroom = 1.4;
-// A fresh port takes the same route, so a smaller gain usually means a dip and not a throttle.
-constexpr double kFreshPortGainMin = 1.7;
+// A fresh port or TCP takes the same route, so a smaller gain usually means a dip and not a
+// throttle.
+constexpr double kSameRouteGainMin = 1.7;
 
 }  // namespace
 
 Trial::Trial(Instant now, State state, std::uint32_t id, const TrialPlan& plan,
              std::uint32_t cookie)
     : id_(id), cookie_(cookie), plan_(plan) {
-  if (plan.is_fresh_port) rate_to_beat_ = kFreshPortGainMin * plan.rate;
+  if (plan.is_fresh_port || plan.goal == Goal::kTcp) rate_to_beat_ = kSameRouteGainMin * plan.rate;
+  if (plan.goal == Goal::kTcp) train_ = Train::kControl;
   enter(now, state);
 }
 
@@ -120,6 +122,8 @@ void Trial::finish_train(Instant now, double rate) {
   if (train_ == Train::kControl) {
     const bool has_room = rate >= kHeadroomRatio * plan_.rate;
     if (has_room && result_.trains <= kControlTrainsMax) return start_train(now);
+    // UDP that has room is not throttled, and link repair does not run over TCP.
+    if (has_room && plan_.goal == Goal::kTcp) return enter(now, State::kDone);
     if (has_room) rate_to_beat_ = std::max(rate_to_beat_, kGainOverHeadroom * rate);
     train_ = Train::kLong;
     return start_train(now);
@@ -129,7 +133,7 @@ void Trial::finish_train(Instant now, double rate) {
     return start_train(now);
   }
   result_.rate = rate;
-  result_.is_better = plan_.goal == Goal::kCompare && rate >= rate_to_beat_;
+  result_.is_better = plan_.goal != Goal::kMeasure && rate >= rate_to_beat_;
   enter(now, State::kDone);
 }
 
@@ -141,7 +145,7 @@ Trial::Shape Trial::shape() const {
   };
   if (train_ == Train::kShort) return make(8, 3ms, 15);
   if (train_ == Train::kControl) return make(3, 200ms, 24);
-  Shape out = make(3, 600ms, 64);
+  Shape out = make(3, plan_.goal == Goal::kTcp ? 1600ms : 600ms, 64);
   out.warm_up = out.packets / 2;
   return out;
 }

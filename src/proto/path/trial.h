@@ -10,6 +10,7 @@
 //    bucket of a policer that both paths share.
 // 5. A long train measures the alternative. Its first half only empties any token bucket.
 //
+// TCP starts slowly, so its trial leaves out step 3 and has a longer last train.
 // If the direct path is down, a fresh port only has to work while the old one still does not.
 // Not thread-safe. Never allocates.
 #pragma once

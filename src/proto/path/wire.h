@@ -153,6 +153,7 @@ struct TrialPlan {
     kReach,    // does a fresh port work where the old one does not?
     kMeasure,  // what does the alternative carry?
     kCompare,  // does it carry more than the path in use can?
+    kTcp,      // likewise, for a TCP connection; since wire version 5
   };
   std::uint32_t rate = kRateMin;  // of the path in use, in bytes per second
   Goal goal = Goal::kReach;
@@ -161,7 +162,7 @@ struct TrialPlan {
 
   static void layout(auto& codec, auto& x) {
     codec(x.rate, x.goal, x.is_sender, x.is_fresh_port);
-    codec.require(x.rate >= kRateMin && x.rate <= kRateMax && x.goal <= Goal::kCompare);
+    codec.require(x.rate >= kRateMin && x.rate <= kRateMax && x.goal <= Goal::kTcp);
   }
   friend bool operator==(const TrialPlan&, const TrialPlan&) = default;
 };

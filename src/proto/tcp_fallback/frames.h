@@ -21,8 +21,9 @@ struct Check {
 
   std::uint64_t timestamp = 0;  // the highest timestamp determines the mode
   Mode mode = Mode::kUdp;
-  std::uint32_t filler_bytes = 0;  // requested from the receiver
-  std::uint16_t filler_ms = 0;     // time limit for the filler
+  // Compatibility with 0.3: it requests filler. We send none, so it stays on UDP.
+  std::uint32_t filler_bytes = 0;
+  std::uint16_t filler_ms = 0;
   std::size_t padding = 0;
 
   static void layout(auto& codec, auto& x) {
@@ -39,10 +40,10 @@ struct CheckAck {
   static constexpr auto kType = wire::FrameType::kCheckAck;
 
   std::uint64_t timestamp = 0;  // echoed; 0 if unsolicited
-  bool filler_done = false;     // flag bit 0: all filler has been received
+  bool filler_done = false;     // Compatibility with 0.3: flag bit 0, ignored
   Endpoint observed;            // source of a check received over TCP
   std::size_t padding = 0;      // same as the check; 0 if relayed
-  bool is_overloaded = false;   // flag bit 1: the sender is short of CPU time
+  bool is_overloaded = false;   // Compatibility with 0.3: flag bit 1, ignored
 
   static void layout(auto& codec, auto& x) {
     codec(x.timestamp);

@@ -4,7 +4,7 @@
 //   record    0  size u16le    2  segment u16le    4  `size` bytes
 //
 // A record is a batch of `segment`-byte datagrams (the last may be shorter), so a hub can forward
-// it with one system call. Segment 0 marks filler for throughput measurement.
+// it with one system call.
 #pragma once
 #include <algorithm>
 #include <array>
@@ -41,9 +41,8 @@ struct Record {
   Bytes bytes;
   std::size_t segment_size = 0;
 
+  // Compatibility with 0.3: it measures TCP with records of filler, which we discard.
   bool is_filler() const { return segment_size == 0; }
-  // An empty filler record marks the end of the measurement.
-  bool ends_filler() const { return is_filler() && bytes.empty(); }
   bool is_valid() const {
     return is_filler() || (std::min(bytes.size(), segment_size) >= kSegmentBytesMin &&
                            bytes.size() <= kRecordSegmentsMax * segment_size);

@@ -19,20 +19,16 @@ struct TcpCommand {
     kDialPeer,    // plain TCP from our listening port
     kRenewLease,  // the remote end is an authenticated member
     kClose,
-    kSendFiller,  // up to `bytes`, stopping at `until`
   };
   Kind kind = Kind::kRenewLease;
   Endpoint to;
-  std::size_t bytes = 0;
-  Instant until{};
   std::uint32_t owner = 0;  // kRenewLease: only an owner's latest connection is kept
 };
 
 struct TcpEvent {
   enum class Kind : std::uint8_t {
-    kOpen,        // connected, or already open
-    kClosed,      // a dial method failed or the connection closed
-    kFillerDone,  // all of the peer's filler was received
+    kOpen,    // connected, or already open
+    kClosed,  // a dial method failed or the connection closed
   };
   Kind kind = Kind::kClosed;
   Endpoint to;

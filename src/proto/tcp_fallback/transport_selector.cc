@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "proto/path/measurement_budget.h"
 #include "proto/path/mtu_search.h"
 
 namespace ginnel::tcp_fallback {
@@ -22,6 +23,11 @@ constexpr Nanoseconds kFlapWindow = 5s;
 constexpr Nanoseconds kTcpIdleTimeout = 60s;
 // A network that blocked UDP may do so again, so monitor closely for this long.
 constexpr Nanoseconds kRecentTcpWindow = 10min;
+constexpr Nanoseconds kBusyCheckInterval = 450ms;
+
+Nanoseconds busy_check_interval(const TransportSelector::Inputs& inputs) {
+  return path::stretched(kBusyCheckInterval, inputs.is_sparse ? inputs.stretch : 1);
+}
 
 Nanoseconds exponential_backoff(Nanoseconds initial, int exponent, Nanoseconds max) {
   return std::min(initial * (1 << std::clamp(exponent, 0, 16)), max);
@@ -55,8 +61,6 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
     udp_.monitor.on_received(*inputs.last_ack);
     udp_.monitor.expect_reply(*inputs.last_ack);
   }
-  const bool can_probe = inputs.can_check && inputs.is_direct && mode_ != Mode::kTcpFallback;
-  throttle_probe_.step(now, can_probe ? inputs.load : Load());
   if (needs_tcp(now, inputs)) tcp_needed_at_ = now;
   const Nanoseconds idle_timeout = used_tcp_recently(now) ? kRecentTcpWindow : kTcpIdleTimeout;
   out.close = is_open_ && (is_tcp_dead(now, inputs) || now - *tcp_needed_at_ >= idle_timeout);
@@ -72,8 +76,6 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
   if (!inputs.can_check) return out;
   poll_udp_check(now, inputs, out);
   out.check_tcp = is_open_ && tcp_.poll_due(now, tcp_check_interval(inputs));
-  out.burst = throttle_probe_.poll_burst(now);
-  if (tcp_.consecutive_acks > 0) out.fill = throttle_probe_.poll_filler(now);
   return out;
 }
 
@@ -99,7 +101,7 @@ bool TransportSelector::is_tcp_dead(Instant now, const Inputs& inputs) const {
 
 void TransportSelector::select_mode(Instant now, const Inputs& inputs) {
   if (!is_open_) return set_mode(now, Mode::kUdp);
-  const bool is_throttled = throttle_probe_.state() >= UdpThrottleProbe::State::kVerifying;
+  const bool is_throttled = now < tcp_preferred_until_;
   // Direct TCP ranks between direct UDP and a relay.
   path::Option udp{{}, inputs.is_direct && !is_throttled ? 0 : 2}, tcp{{}, 1};
   if (to_hub_) {
@@ -114,6 +116,13 @@ void TransportSelector::select_mode(Instant now, const Inputs& inputs) {
   const auto [index, verdict] = path::select_path(std::array{udp, tcp}, mode_ != Mode::kUdp, {});
   explanation_.record(is_throttled && is_move(verdict) ? path::Verdict::kMoreCapacity : verdict);
   set_mode(now, index == 0 ? Mode::kUdp : is_throttled ? Mode::kTcpPreferred : Mode::kTcpFallback);
+}
+
+// Only traffic shows whether UDP is still throttled, so it returns there at growing intervals.
+void TransportSelector::handle_trial_result(Instant now, bool is_tcp_faster) {
+  has_tcp_lost_trial_ = !is_tcp_faster;
+  if (is_tcp_faster && is_open_)
+    tcp_preferred_until_ = now + exponential_backoff(2min, trials_won_++, 1h);
 }
 
 void TransportSelector::set_mode(Instant now, Mode mode) {
@@ -136,7 +145,7 @@ bool TransportSelector::used_tcp_recently(Instant now) const {
 // --- TCP connection
 
 bool TransportSelector::needs_tcp(Instant now, const Inputs& inputs) const {
-  if (throttle_probe_.state() >= UdpThrottleProbe::State::kDialing) return true;
+  if (now < tcp_preferred_until_) return true;
   if (to_hub_) return mode_ != Mode::kUdp || is_udp_unavailable(now, inputs, kTcpRaceDelay);
   return now - last_healthy_ >= kPunchTime;
 }
@@ -170,12 +179,14 @@ void TransportSelector::handle_open(Instant now) {
 void TransportSelector::handle_closed(Instant now) {
   is_open_ = false;
   tcp_ = {};
-  throttle_probe_.handle_closed();
+  tcp_preferred_until_ = {};
   set_mode(now, Mode::kUdp);
 }
 
 void TransportSelector::network_changed(Instant now) {
-  throttle_probe_ = {};
+  tcp_preferred_until_ = {};
+  trials_won_ = 0;
+  has_tcp_lost_trial_ = false;
   dials_ = 0;
   udp_hold_ = {};
   last_dial_.reset();
@@ -194,10 +205,12 @@ void TransportSelector::poll_udp_check(Instant now, const Inputs& inputs, Action
   if (!interval) return;
   const auto repeat = udp_.monitor.next_data_probe();
   const bool repeats = repeat && *repeat <= now && mode_ == Mode::kUdp && !udp_.is_unacked();
-  const bool is_padded = mode_ == Mode::kTcpFallback
-                             ? udp_.consecutive_acks > 0
-                             : to_hub_ && !udp_.is_unacked() &&
-                                   (repeats || (inputs.is_busy && now - padded_at_ >= 2s));
+  const bool is_padded =
+      mode_ == Mode::kTcpFallback
+          ? udp_.consecutive_acks > 0
+          : to_hub_ && !udp_.is_unacked() &&
+                (repeats ||
+                 (inputs.is_busy && now - padded_at_ >= path::stretched(2s, inputs.stretch)));
   out.check_udp =
       udp_.poll_due(now, repeats ? 90ms : *interval, is_padded ? path::kMtuMinBytes : 0);
   if (!out.check_udp || !is_padded) return;
@@ -219,19 +232,22 @@ std::optional<Nanoseconds> TransportSelector::udp_check_interval(Instant now,
   }
   if (!inputs.is_direct) return std::nullopt;
   // The first check measures the unloaded RTT.
-  if (!udp_.sent || inputs.heartbeat_overdue || throttle_probe_.is_loaded()) return 200ms;
-  if (to_hub_ && (inputs.is_busy || (used_tcp_recently(now) && inputs.backoff == 0ns)))
-    return 450ms;
+  if (!udp_.sent || inputs.heartbeat_overdue) return 200ms;
+  if (!to_hub_) return std::nullopt;
+  if (used_tcp_recently(now) && inputs.backoff == 0ns) return kBusyCheckInterval;
+  if (inputs.is_busy) return busy_check_interval(inputs);
   return std::nullopt;
 }
 
 Nanoseconds TransportSelector::tcp_check_interval(const Inputs& inputs) const {
   if (tcp_.is_unacked()) return 500ms;
   const bool is_needed = mode_ != Mode::kUdp || !inputs.is_direct;
-  return is_needed && (inputs.is_busy || inputs.heartbeat_overdue) ? 450ms : kLease / 3;
+  if (!is_needed) return kLease / 3;
+  if (inputs.heartbeat_overdue) return kBusyCheckInterval;
+  return inputs.is_busy ? std::min(busy_check_interval(inputs), kLease / 3) : kLease / 3;
 }
 
-void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent, bool is_burst) {
+void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent) {
   CheckState& checks = path == kTcp ? tcp_ : udp_;
   if (sent > now || sent < now - kLease) return;
   checks.monitor.on_received(now);
@@ -242,14 +258,13 @@ void TransportSelector::handle_check_ack(Instant now, PathId path, Instant sent,
   if (to_hub_ || !is_relayed) checks.monitor.on_response(now, static_cast<std::uint64_t>(sent.ns));
   if (is_relayed) return;
   checks.consecutive_acks = std::min(checks.consecutive_acks + 1, kAcksToResumeUdp);
-  if (path == kSocket) throttle_probe_.handle_udp_ack(now - sent, is_burst);
   if (path == kTcp) dials_ = 0;
 }
 
 bool TransportSelector::is_urgent(Instant now) const {
   const bool is_racing = to_hub_ && now > last_healthy_ && now - last_healthy_ <= kTcpRaceDelay;
   const bool awaiting_ack = to_hub_ && udp_.is_unacked() && udp_.overdue(now) <= kUdpDeadAfter;
-  return is_racing || awaiting_ack || throttle_probe_.state() == UdpThrottleProbe::State::kLocating;
+  return is_racing || awaiting_ack;
 }
 
 }  // namespace ginnel::tcp_fallback

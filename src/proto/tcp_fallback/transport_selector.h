@@ -1,13 +1,12 @@
 // Selects UDP or TCP for one session. The leading node runs the selector, calling step() a few
 // times a second; the other acknowledges its checks and follows their mode.
 //
-// UDP is the default. TCP is used while there is no direct UDP path, or when UdpThrottleProbe finds
+// UDP is the default. TCP is used while there is no direct UDP path, or when a trial has found
 // it faster. The old transport stays open after a switch, so no packets are lost.
 #pragma once
 #include "proto/path/monitor.h"
 #include "proto/tcp_fallback/frames.h"
 #include "proto/tcp_fallback/tcp_command.h"
-#include "proto/tcp_fallback/udp_throttle_probe.h"
 
 namespace ginnel::tcp_fallback {
 
@@ -22,7 +21,8 @@ class TransportSelector {
     bool heartbeat_overdue = false;
     std::optional<Instant> last_received{};
     std::optional<Instant> last_ack{};  // last ACK of our data
-    Load load{};
+    bool is_sparse = false;             // the traffic does not pay for fast failure detection
+    double stretch = 1;                 // of routine checks; see path::MeasurementBudget
     Nanoseconds backoff{};  // minimum interval between failing attempts; 0 unless the node is idle
   };
   struct Actions {
@@ -31,8 +31,6 @@ class TransportSelector {
     bool check_udp = false;
     std::size_t udp_padding = 0;  // of that check
     bool check_tcp = false;
-    int burst = 0;  // number of padded UDP checks to send
-    std::optional<FillerRequest> fill;
   };
 
   TransportSelector(Instant now, bool to_hub) : to_hub_(to_hub), last_healthy_(now) {}
@@ -44,13 +42,13 @@ class TransportSelector {
   bool is_urgent(Instant now) const;
   std::optional<Nanoseconds> tcp_rtt() const { return tcp_.monitor.rtt(); }
   const path::Explanation& explanation() const { return explanation_; }
-  const UdpThrottleProbe& throttle_probe() const { return throttle_probe_; }
+  bool has_tcp_lost_trial() const { return has_tcp_lost_trial_; }
 
   void handle_open(Instant now);
   void handle_closed(Instant now);
   // Handles the ACK of a check sent at `sent`. `path` is kSocket, kTcp or a relay.
-  void handle_check_ack(Instant now, PathId path, Instant sent, bool is_burst);
-  void handle_filler_done(Instant now) { throttle_probe_.handle_filler_done(now); }
+  void handle_check_ack(Instant now, PathId path, Instant sent);
+  void handle_trial_result(Instant now, bool is_tcp_faster);
   // Adopts the mode in which the peer re-established the session.
   void follow(Instant now, Mode mode) { set_mode(now, mode); }
   // Keeps a TCP connection open for a while, regardless of the mode.
@@ -86,7 +84,9 @@ class TransportSelector {
   Mode mode_ = Mode::kUdp;
   Instant mode_changed_at_;
   bool mode_acked_ = true;
-  UdpThrottleProbe throttle_probe_;
+  Instant tcp_preferred_until_;
+  int trials_won_ = 0;
+  bool has_tcp_lost_trial_ = false;
   CheckState udp_, tcp_;
   bool is_open_ = false;
   Instant last_healthy_;  // hub last online, or peer last not relayed

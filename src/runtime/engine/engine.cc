@@ -324,7 +324,6 @@ void Engine::report_socket_drops(Instant now) {
   next_drop_check_ = now + kTunables.meter.sample_interval / 2;
   const std::uint32_t drops = socket_drops();
   node_->link_repair().set_socket_drops(now, drops);
-  node_->transports().set_socket_load(now, drops, main_->backlog_bytes());
 }
 
 void Engine::pump() {

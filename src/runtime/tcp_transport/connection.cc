@@ -10,7 +10,6 @@ namespace {
 constexpr std::size_t kUnsentBytes = 32 << 10;
 // Abort if the remote end accepts no data for this long.
 constexpr Nanoseconds kUserTimeout = 10s;
-constexpr std::array<std::byte, kUnsentBytes> kPadding{};
 
 }  // namespace
 
@@ -21,33 +20,11 @@ Connection::Connection(MaybeTlsStream stream)
   tcp().reset_on_close();
 }
 
-// Probes with Reno, which backs off on every loss, so that TCP does not win on a merely lossy link
-// where UDP with link repair is better.
-void Connection::start_probe(std::size_t bytes, Instant until) {
-  if (bytes == 0 || padding_bytes_ > 0) return;
-  congestion_control_ = tcp().swap_congestion_control("reno");
-  padding_bytes_ = bytes;
-  probe_deadline_ = until;
-}
-
-void Connection::append_padding(Instant now) {
-  if (now < probe_deadline_) {
-    const std::size_t size = std::min(padding_bytes_, kPadding.size());
-    tcp_fallback::write_record(ConstBytes(kPadding).first(size), 0, out_);
-    padding_bytes_ -= size;
-    if (padding_bytes_ > 0) return;
-    tcp_fallback::write_record({}, 0, out_);
-  }
-  padding_bytes_ = 0;
-  (void)tcp().swap_congestion_control(congestion_control_);
-}
-
 void Connection::refill_output(Instant now) {
   out_.clear();
   written_ = 0;
   while (out_.size() < kUnsentBytes && queue_.pop(now, out_)) {
   }
-  if (out_.empty() && padding_bytes_ > 0) append_padding(now);
   if (out_.empty()) out_.shrink_to_fit();  // a hub has many idle connections
 }
 

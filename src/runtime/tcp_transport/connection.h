@@ -14,7 +14,6 @@ class Connection {
   explicit Connection(MaybeTlsStream stream);
 
   tcp_fallback::SendQueue& queue() { return queue_; }
-  void start_probe(std::size_t bytes, Instant until);
   // Writes until the queue is empty or the socket is full.
   void write(Instant now);
   // Reads into `buffer` (kReadBytes) and returns the complete records.
@@ -26,16 +25,12 @@ class Connection {
 
  private:
   void refill_output(Instant now);
-  void append_padding(Instant now);
 
   MaybeTlsStream stream_;
   tcp_fallback::SendQueue queue_;
-  ByteVector out_;                 // records committed for sending
-  std::size_t written_ = 0;        // offset into out_
-  ByteVector partial_;             // incomplete incoming record
-  std::size_t padding_bytes_ = 0;  // left to send
-  Instant probe_deadline_;
-  std::string congestion_control_;  // restored after the probe
+  ByteVector out_;           // records committed for sending
+  std::size_t written_ = 0;  // offset into out_
+  ByteVector partial_;       // incomplete incoming record
   bool is_broken_ = false;
 };
 

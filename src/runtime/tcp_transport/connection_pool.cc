@@ -64,17 +64,6 @@ void TcpConnectionPool::push(Instant now, Group& group, const io::Outgoing& mess
   count_bulk_bytes(group, size);
 }
 
-void TcpConnectionPool::send_probe(Instant now, const Endpoint& to, std::size_t bytes,
-                                   Instant until) {
-  const auto group = find(to);
-  if (!group) return;
-  const std::lock_guard lock(group->mutex);
-  if (!group->connections[kMain]) return;
-  group->connections[kMain]->connection.start_probe(bytes, until);
-  group->connections[kMain]->connection.write(now);
-  update_state(now, *group, kMain);
-}
-
 // --- Receiving
 
 std::span<const io::Received> TcpConnectionPool::receive(Instant now) {
@@ -101,13 +90,11 @@ std::span<const io::Received> TcpConnectionPool::receive(Instant now) {
 
 void TcpConnectionPool::read(Instant now, Group& group, Connection& connection, Bytes buffer) {
   Bytes records = connection.read(buffer);
-  bool probe_done = false;
   if (now >= group.rate_window_end) {
     group.rate_window_end = now + 1s;
     group.datagrams = 0;
   }
   while (const auto record = tcp_fallback::take_record(records)) {
-    probe_done = probe_done || record->ends_filler();
     if (record->is_filler()) continue;
     const std::size_t datagrams = (record->bytes.size() - 1) / record->segment_size + 1;
     group.datagrams += datagrams;
@@ -118,7 +105,6 @@ void TcpConnectionPool::read(Instant now, Group& group, Connection& connection, 
     received_.push_back({group.to, {}, record->bytes, record->segment_size});
     count_bulk_bytes(group, record->bytes.size());
   }
-  if (probe_done) emit(group, Event::kProbeReceived);
 }
 
 // --- Connection lifecycle

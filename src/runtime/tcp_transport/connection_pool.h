@@ -28,9 +28,8 @@ class TcpConnectionPool {
   static constexpr std::size_t kUnauthenticatedDatagramsMax = 100;
 
   enum class Event : std::uint8_t {
-    kBusy,           // enough traffic to warrant an express connection
-    kProbeReceived,  // the peer's throughput probe has fully arrived
-    kBroken,         // call remove()
+    kBusy,    // enough traffic to warrant an express connection
+    kBroken,  // call remove()
   };
 
   // Errors: kInternal (out of file descriptors).
@@ -47,7 +46,6 @@ class TcpConnectionPool {
   void add(const Endpoint& to, tcp_fallback::ConnectionRole index, MaybeTlsStream stream);
   void mark_authenticated(const Endpoint& to);
   void remove(const Endpoint& to);
-  void send_probe(Instant now, const Endpoint& to, std::size_t bytes, Instant until);
   int event_fd() const { return wakeup_.fd(); }
   std::set<std::pair<Endpoint, Event>> take_events();
   // Datagrams dropped by send queues or by the limit for unauthenticated endpoints. Thread-safe.

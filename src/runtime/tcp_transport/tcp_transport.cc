@@ -66,8 +66,6 @@ void TcpTransport::execute(const tcp_fallback::TcpCommand& command) {
     case Kind::kDialPeer: return dial(command.to, {{.first_hop = command.to}});
     case Kind::kRenewLease: return renew_lease(command.to, command.owner);
     case Kind::kClose: return close(command.to);
-    case Kind::kSendFiller:
-      return pool_->send_probe(io::now(), command.to, command.bytes, command.until);
   }
 }
 
@@ -286,8 +284,6 @@ void TcpTransport::handle_pool_events() {
     const Established& entry = found->second;
     if (event == TcpConnectionPool::Event::kBusy && entry.route)
       start_dial(to, *entry.route, {ConnectionRole::kExpress, entry.group_id});
-    if (event == TcpConnectionPool::Event::kProbeReceived && entry.owner)
-      on_report_({ReportKind::kFillerDone, to});
     if (event == TcpConnectionPool::Event::kBroken) close(to);
   }
 }

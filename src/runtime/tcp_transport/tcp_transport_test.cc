@@ -72,13 +72,6 @@ TEST_P(TcpTransportTest, PreservesDatagramBoundaries) {
   EXPECT_EQ(node.from, hub_address);
 }
 
-TEST_P(TcpTransportTest, ProbeIsReportedButNotDelivered) {
-  connect();
-  node.tcp->execute({TcpCommand::Kind::kSendFiller, hub_address, 3 << 20, io::now() + 1min});
-  EXPECT_TRUE(run_until([&] { return hub.has_report(TcpEvent::Kind::kFillerDone); }));
-  EXPECT_EQ(hub.sizes.size(), 1u);
-}
-
 TEST_P(TcpTransportTest, WriteToClosedConnectionRaisesNoSigpipe) {
   connect();
   node.tcp->execute({TcpCommand::Kind::kClose, hub_address});

@@ -1,0 +1,116 @@
+#include "proto/path/measurement_budget.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace ginnel::path {
+namespace {
+
+// RFC 3550 section 6.2: "the fraction of the session bandwidth added for RTCP be fixed at 5%".
+constexpr double kRoutineShare = 0.05;
+constexpr double kBurstShare = 0.02;
+constexpr double kFloorRate = 16;  // of a node, for routine probes and again for bursts
+// What the probes of a session cost at their full rate.
+constexpr double kSmallProbeRate = 400, kMtuProbeRate = 800;
+constexpr double kStretchMax = 1000;
+constexpr double kSparseRate = 600;  // three pings per second are below, and five above
+
+// A transfer must be able to leave a bad path before it has earned the filler for a trial, so the
+// bucket holds some seconds of the node's traffic.
+constexpr double kBucketBytesMin = 64'000, kBucketSeconds = 3;
+// A peer can make us receive filler, but that must not suspend measuring for long.
+constexpr double kUsageMax = 3;
+// Many sessions may start to investigate at once. All of them stop at this usage.
+constexpr double kInvestigationUsageMax = 1.1;
+
+constexpr double kRateSeconds = 2;
+constexpr Nanoseconds kNodePeakLifetime = 60s, kSessionCountPeriod = 10s;
+constexpr double kCollapseRatio = 0.6;
+
+}  // namespace
+
+bool is_sparse_rate(double rate) { return rate < kSparseRate; }
+
+void RecentRate::add(Instant now, double bytes) {
+  if (now > updated_at_) {
+    value_ *= std::exp(-to_seconds(now - updated_at_) / kRateSeconds);
+    updated_at_ = now;
+  }
+  value_ += bytes / kRateSeconds;
+}
+
+void MeasurementBudget::record_traffic(Instant now, Instant previous, double bytes) {
+  const double elapsed = to_seconds(std::max(now - rate_.updated_at(), 0ns));
+  spent_ = std::max(spent_ - kBurstShare * bytes - kFloorRate * elapsed, 0.0);
+  rate_.add(now, bytes);
+  if (rate_.value() >= peak_rate_ || now - peak_at_ > kNodePeakLifetime) {
+    // Sparse traffic could never repay the filler of a transfer that has ended, so what was spent
+    // shrinks with the bucket.
+    const double used = usage();
+    peak_rate_ = rate_.value();
+    peak_at_ = now;
+    spent_ = std::min(spent_, used * capacity());
+  }
+  if (now - period_start_ >= kSessionCountPeriod) {
+    period_start_ = now;
+    previous_sessions_ = sessions_;
+    sessions_ = 0;
+  }
+  if (previous < period_start_) ++sessions_;
+}
+
+void MeasurementBudget::spend(double bytes) {
+  spent_ = std::min(spent_ + bytes, kUsageMax * capacity());
+}
+
+double MeasurementBudget::capacity() const { return kBucketBytesMin + kBucketSeconds * peak_rate_; }
+
+double MeasurementBudget::usage() const { return spent_ / capacity(); }
+
+bool MeasurementBudget::has_collapsed() const {
+  return rate_.value() < kCollapseRatio * peak_rate_;
+}
+
+double MeasurementBudget::stretch(double probe_rate, double traffic_rate) const {
+  const double floor = kFloorRate / std::max({sessions_, previous_sessions_, 1});
+  return std::clamp(probe_rate / (kRoutineShare * traffic_rate + floor), 1.0, kStretchMax);
+}
+
+void MeasurementShare::record_traffic(Instant now, double bytes) {
+  if (budget_) budget_->record_traffic(now, rate_.updated_at(), bytes);
+  rate_.add(now, bytes);
+}
+
+void MeasurementShare::investigate(Instant now, Nanoseconds duration) {
+  if (allows_trial()) investigating_until_ = std::max(investigating_until_, now + duration);
+}
+
+// The bucket pays for the probes that the routine pace would have left out.
+void MeasurementShare::record_probe(Instant now, double bytes) {
+  if (!budget_ || !is_investigating(now)) return;
+  budget_->spend(bytes - bytes / budget_->stretch(kSmallProbeRate, rate_.value()));
+  if (budget_->usage() > kInvestigationUsageMax) investigating_until_ = now;
+}
+
+// This is for what may recur all the time, so it leaves half of the bucket to the rest.
+bool MeasurementShare::try_spend(double bytes) {
+  if (!budget_) return true;
+  if (budget_->usage() > 0.5) return false;
+  budget_->spend(bytes);
+  return true;
+}
+
+double MeasurementShare::stretch(Instant now) const {
+  if (!budget_ || is_investigating(now)) return 1;
+  return budget_->stretch(kSmallProbeRate, rate_.value());
+}
+
+double MeasurementShare::mtu_stretch() const {
+  return budget_ ? budget_->stretch(kMtuProbeRate, rate_.value()) : 1;
+}
+
+bool MeasurementShare::is_sparse(Instant now) const {
+  return budget_ && !is_investigating(now) && is_sparse_rate(rate_.value());
+}
+
+}  // namespace ginnel::path
