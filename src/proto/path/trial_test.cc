@@ -28,12 +28,12 @@ struct Bottleneck {
 // lost.
 class TrialPair : public ::testing::TestWithParam<int> {
  protected:
-  TrialResult run(Bottleneck current, Bottleneck alternative) {
+  TrialResult run(Bottleneck current, Bottleneck alternative,
+                  TrialPlan::Goal goal = TrialPlan::Goal::kCompare) {
     const bool sends = GetParam() % 2 == 0;
-    constexpr auto kGoal = TrialPlan::Goal::kCompare;
     const Instant start = Instant{} + 1h;
-    std::array ends = {Trial(start, Trial::State::kStarting, 1, {kTrialRate, kGoal, sends}, 7),
-                       Trial(start, Trial::State::kListening, 1, {kTrialRate, kGoal, !sends}, 9)};
+    std::array ends = {Trial(start, Trial::State::kStarting, 1, {kTrialRate, goal, sends}, 7),
+                       Trial(start, Trial::State::kListening, 1, {kTrialRate, goal, !sends}, 9)};
     std::multimap<Instant, std::pair<int, TrialFrame>> in_flight;
     for (Instant now = start; now < start + 6s; now = now + 1ms) {
       while (!in_flight.empty() && in_flight.begin()->first <= now) {
@@ -78,6 +78,12 @@ TEST_P(TrialPair, BurstAllowanceIsNotTakenForCapacity) {
 }
 
 TEST_P(TrialPair, PathWithRoomIsKept) { EXPECT_FALSE(run({4}, {10}).is_better); }
+
+TEST_P(TrialPair, TcpWinsOnlyByWideMarginOverFullPath) {
+  EXPECT_TRUE(run({1}, {3}, TrialPlan::Goal::kTcp).is_better);
+  EXPECT_FALSE(run({1}, {1.5}, TrialPlan::Goal::kTcp).is_better);
+  EXPECT_FALSE(run({1.5}, {10}, TrialPlan::Goal::kTcp).is_better);
+}
 
 TEST_P(TrialPair, DeadPathGetsNoFiller) {
   EXPECT_FALSE(run({1}, {0}).is_answered);

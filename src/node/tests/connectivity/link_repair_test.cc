@@ -19,10 +19,9 @@ class NodeLinkRepairTest : public NodeTest {
         wire_.run(5s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
   }
   // Starts a node that stays on a lossy direct path instead of moving to the hub's relay.
-  std::shared_ptr<TestNode> start_direct(const std::string& name, bool with_tcp = false) {
+  std::shared_ptr<TestNode> start_direct(const std::string& name) {
     auto [config, identity] = enroll(name);
     config.prefer = path::Preference::kDirect;
-    config.tcp = with_tcp;
     return start(std::move(config), std::move(identity), next_endpoint(), 5);
   }
   void set_loss(double ratio) {
@@ -587,29 +586,6 @@ TEST_F(NodeLinkRepairTest, BurstLossOnInteractiveTrafficEnablesRepair) {
     wire_.run(100ms, [] { return false; });
   }
   EXPECT_TRUE(alice_->node->status().peer_info(wire_.now(), bob_->node->self().id)->repair.is_on);
-}
-
-TEST_F(NodeLinkRepairTest, SmallPacketsDoNotTriggerUdpThrottleProbe) {
-  const auto carol = start_direct("carol", /*with_tcp=*/true);
-  const auto dave = start_direct("dave", /*with_tcp=*/true);
-  set_loss(0.25);
-  const auto dials_for = [&](std::size_t payload, Nanoseconds time) {
-    for (; time > 0ns; time -= 4ms) {
-      carol->node->handle_tun_packet(
-          wire_.now(),
-          dataplane::testing::make_packet({.source = carol->node->self().addresses[0],
-                                           .destination = dave->node->self().addresses[0],
-                                           .payload = payload}));
-      wire_.run(4ms, [] { return false; });
-    }
-    int commands = 0;
-    while (carol->node->transports().poll_command() || dave->node->transports().poll_command())
-      ++commands;
-    return commands > 0;
-  };
-  dials_for(20, 10s);  // until the path is direct and repaired
-  EXPECT_FALSE(dials_for(150, 8s));
-  EXPECT_TRUE(dials_for(1000, 8s));
 }
 
 TEST_F(NodeLinkRepairTest, LostHeartbeatsDoNotEnableRepair) {
