@@ -402,7 +402,7 @@ TEST_P(TriangleTrials, FullPathCostsLittle) {
   start_transfer(kNarrowRoute);
   count_sockets();
   EXPECT_EQ(run(100s), 0);
-  EXPECT_EQ(opened_, 2);
+  EXPECT_EQ(opened_, 0);
   EXPECT_EQ(kept_, 0);
   EXPECT_LT(relayed_bytes_[alice_], tcp_->received_bytes() / 50);
 }

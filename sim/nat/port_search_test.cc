@@ -114,8 +114,8 @@ TEST(HardNat, SearchesAgainAfterEachNatReboot) {
     lab.world.run_for(80s);
     EXPECT_EQ(lab.opener.sockets(), 1u);
     lab.nat_of(lab.hard).flush();
-    lab.world.run_for(2500ms);
-    ASSERT_FALSE(lab.is_direct(lab.easy, lab.hard));
+    // The traffic is sparse, so the failure takes up to 3 s longer to notice.
+    ASSERT_TRUE(lab.network.wait(5500ms, [&] { return !lab.is_direct(lab.easy, lab.hard); }, 50ms));
   }
 }
 

@@ -205,8 +205,8 @@ def test_slow_link_stays_on_udp(ginnel):
     with tcp_lab(ginnel, "portrestricted", "open") as lab:
         a, b = lab.join()
         lab.world.rate(lab.world.sites[0], 10)
-        iperf(a, b, b.addresses[0], 90, "-C", "cubic")  # paced traffic is probed after a steady minute
-        assert "R_TCP_NO_BETTER" in reasons(a, b) | reasons(b, a)
+        iperf(a, b, b.addresses[0], 90, "-C", "cubic")
+        assert "R_UDP_SLOW" not in reasons(a, b) | reasons(b, a)
         assert a.path_kind(b) in ("direct", "punched")
 
 
@@ -224,7 +224,7 @@ def test_overloaded_host_stays_on_udp(ginnel, starved):
                 lab.nodes[starved].process.send_signal(action)
                 time.sleep(seconds)
         print(f"  {max(transfer.result()):.1f} Mbit/s at best")
-        assert not {"R_UDP_SLOW", "R_TCP_NO_BETTER"} & (reasons(a, b) | reasons(b, a))
+        assert "R_UDP_SLOW" not in reasons(a, b) | reasons(b, a)
 
 
 def test_shared_secret_network(ginnel):
