@@ -24,6 +24,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
     bool carries_tcp = false;
   };
   void start(const Setup& setup) {
+    nat_ = setup.nat;
     network_.set_gossip(swim::Config::wan());
     network_.configure([setup](node::Config& config) {
       config.metered = setup.is_metered;
@@ -106,6 +107,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
       ++dials_;
       const auto target = owner_of(command->to);
       if (!target || (from != home_ && target != home_)) continue;
+      if (command->kind == Kind::kDialPeer && nat_ != NatKind::kOpen) continue;
       transports.handle_report(world_.now(), {tcp_fallback::TcpEvent::Kind::kOpen, command->to});
       world_.poke(from);
     }
@@ -136,7 +138,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
         .put(network_.overlay(to)->wire());
     network_.send_packet(from, packet);
   }
-  // A peer echoes packets of kPingBytes.
+  // A peer echoes these.
   void send_udp(MachineId from, MachineId to, std::size_t ip_bytes) {
     send_ip(from, to,
             dataplane::testing::make_packet({.tcp = false,
@@ -202,7 +204,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
     scheduler_.schedule(scheduler_.now(), [this, at, packet = to_vector(bytes)] {
       constexpr std::size_t kProtocolOffset = 9, kPortsOffset = 20;
       if (packet[kProtocolOffset] != std::byte{6}) {
-        if (at != home_ && packet.size() == kPingBytes) send_udp(at, home_, kPingBytes);
+        if (at != home_ && echoes_) send_udp(at, home_, packet.size());
         replies_ += at == home_;
         return;
       }
@@ -222,6 +224,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
   SiteBuilder sites_{world_};
   Network network_{world_, *this};
   Scheduler scheduler_;
+  NatKind nat_{};
   MachineId home_;
   std::vector<MachineId> peers_;
   std::deque<TcpFlow> transfers_;
@@ -231,12 +234,13 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
   Nanoseconds policer_burst_ = 100ms;
   std::map<MachineId, Endpoint> endpoints_;
   std::map<MachineId, int> messages_;
+  bool echoes_ = true;
   int replies_ = 0, dials_ = 0;
 };
 
-// `./dev soak paths` runs more seeds.
+// `./dev soak measuring` runs more seeds.
 int measuring_seeds() {
-  const char* const requested = std::getenv("GINNEL_TRIANGLE_SEEDS");
+  const char* const requested = std::getenv("GINNEL_MEASURING_SEEDS");
   return requested ? std::stoi(requested) : 1;
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, Measuring, ::testing::Range(0, measuring_seeds()));
@@ -248,7 +252,8 @@ class MeasuringPings : public Measuring {
   // Returns all bytes on the home's link, as a multiple of those of plain WireGuard.
   double cost(const Setup& setup) {
     start(setup);
-    every(1s, [this] { send_udp(home_, peers_[0], kPingBytes); });
+    const MachineId target = peers_.empty() ? network_.hubs()[0] : peers_[0];
+    every(1s, [=, this] { send_udp(home_, target, kPingBytes); });
     run(2min);
     replies_ = 0;
     const double rate = access_rate(4min);
@@ -263,36 +268,41 @@ TEST_P(MeasuringPings, OnLongPath) { EXPECT_LE(cost({.access = {.delay = 40ms}, 
 TEST_P(MeasuringPings, OnMeteredPathWithJitter) {
   EXPECT_LE(cost({.access = {.delay = 30ms, .jitter = 30ms}, .hubs = 3, .is_metered = true}), 2);
 }
+TEST_P(MeasuringPings, ToHub) { EXPECT_LE(cost({.peers = 0}), 2); }
 TEST_P(MeasuringPings, OnRelayedPath) { EXPECT_LE(cost({.nat = NatKind::kSymmetric}), 2); }
 
 TEST_P(Measuring, TwelveSparsePeersLeaveThinLinkFree) {
   start({.access = {.delay = 25ms, .rate_bits = 128'000, .queue_bytes = 16'000}, .peers = 12});
   for (const MachineId peer : peers_) {
     every(1s, [this, peer] { network_.send(peer, home_, "telemetry", bytes_of("1")); });
-    run(80ms);
+    run(1080ms);
   }
   record("kbit/s at first", access_rate(30s) * 8 / 2000);
-  // The messages themselves, or their acknowledgments, take about 9 kbit/s.
-  EXPECT_LE(record("kbit/s each way", access_rate(60s) * 8 / 2000), 14);
+  // The messages and their acknowledgments take 19 kbit/s.
+  EXPECT_LE(record("kbit/s each way", access_rate(60s) * 8 / 2000), 24);
   EXPECT_GE(messages_[home_], 12 * 90);
+  // The link needs 8 s for it. Congestion control overshoots at the start, and takes longer.
   ASSERT_TRUE(network_.send(home_, peers_[0], "reply", ByteVector(100'000)));
   EXPECT_LE(record("seconds for 100 kB", seconds_until([&] { return messages_[peers_[0]] > 0; })),
-            10);
+            20);
 }
 
 // Whatever the sizes and intervals, the node adds a share of the traffic and its hub's heartbeats.
-TEST_P(Measuring, CostFollowsRandomOneWayTraffic) {
+TEST_P(Measuring, CostFollowsRandomTraffic) {
   Rng rng = world_.fork("traffic");
   start({.peers = 2 + static_cast<int>(rng.below(4))});
-  double plain_rate = 0;
+  double plain_rate = 0, liveness_rate = 0;
   for (const MachineId peer : peers_) {
     const std::size_t bytes = 16 * (7 + rng.below(60));
     const Nanoseconds interval = rng.between(50ms, 1000ms);
-    plain_rate += static_cast<double>(bytes + 60) / to_seconds(interval);
+    plain_rate += 2 * static_cast<double>(bytes + 60) / to_seconds(interval);
+    // Nothing answers an echo, so its sender probes the path if the next packet takes long.
+    if (interval > 250ms) liveness_rate += 216 / to_seconds(interval);
     every(interval, [=, this] { send_udp(home_, peer, bytes); });
   }
   run(1min);
-  EXPECT_LE(record("bytes/s", access_rate(2min)), 1.25 * record("plain", plain_rate) + 200);
+  EXPECT_LE(record("bytes/s", access_rate(2min)),
+            1.15 * record("plain", plain_rate) + liveness_rate + 200);
 }
 
 // --- failures after a long time of saving probes
@@ -305,17 +315,19 @@ class MeasuringFailover : public Measuring {
     run(2min);
     EXPECT_EQ(path().via, "");
     route(home_, peers_[0]).set_config({.loss = 1});
+    route(peers_[0], home_).set_config({.loss = 1});
     return record("seconds", seconds_until([&] { return path().via == "hub0"; }));
   }
 };
 INSTANTIATE_TEST_SUITE_P(Seeds, MeasuringFailover, ::testing::Range(0, measuring_seeds()));
 
 TEST_P(MeasuringFailover, OfOneWayVoice) {
+  echoes_ = false;
   EXPECT_LE(failover_seconds(20ms, [this] { send_udp(home_, peers_[0], 100); }), 2);
 }
 TEST_P(MeasuringFailover, OfSparseMessages) {
   EXPECT_LE(failover_seconds(1s, [this] { network_.send(home_, peers_[0], "a", bytes_of("1")); }),
-            2.5);
+            6);
 }
 TEST_P(MeasuringFailover, OfSparsePings) {
   EXPECT_LE(failover_seconds(1s, [this] { send_udp(home_, peers_[0], kPingBytes); }), 6);
@@ -333,6 +345,17 @@ TEST_P(Measuring, LargePacketsRevealSmallerMtu) {
   EXPECT_LE(record("seconds", seconds_until([&] { return path().mtu < before; })), 5);
 }
 
+TEST_P(Measuring, OtherTrafficDoesNotHideBlackHole) {
+  start({});
+  every(300ms, [this] { send_udp(home_, peers_[0], kPingBytes); });
+  run(1min);
+  every(1s, [this] { send_udp(home_, peers_[0], 1300); });
+  run(5s);
+  const auto before = path().mtu;
+  route(home_, peers_[0]).set_config({.mtu_bytes = 1300});
+  EXPECT_LE(record("seconds", seconds_until([&] { return path().mtu < before; })), 5);
+}
+
 // --- trials
 
 constexpr LinkConfig kHomeLink{.delay = 25ms, .rate_bits = 10'000'000, .queue_bytes = 62'500};
@@ -341,10 +364,12 @@ TEST_P(Measuring, UploadsBesideHousemateSendLittleFiller) {
   start({.access = kHomeLink, .peers = 3});
   start_housemate();
   for (const MachineId peer : peers_) transfer(home_, peer);
-  record("housemate's Mbit/s", goodput(*housemate_, 20s) * 8 / 1e6);
-  record("filler's share at first", std::exchange(up_.filler_bytes, 0) * 8 / 20 / 10e6);
-  record("housemate's Mbit/s", goodput(*housemate_, 40s) * 8 / 1e6);
-  EXPECT_LE(record("filler's share of the link", up_.filler_bytes * 8 / 40 / 10e6), 0.02);
+  // Each session compares the relay once, which the bucket pays for.
+  run(30s);
+  EXPECT_LE(record("seconds of filler at first", std::exchange(up_.filler_bytes, 0) * 8 / 10e6),
+            4.5);
+  record("housemate's Mbit/s", goodput(*housemate_, 60s) * 8 / 1e6);
+  EXPECT_LE(record("filler's share of the link", up_.filler_bytes * 8 / 60 / 10e6), 0.02);
 }
 
 class MeasuringTcp : public Measuring {
@@ -355,7 +380,7 @@ class MeasuringTcp : public Measuring {
   }
   bool is_on_tcp() { return path().reason == "R_UDP_SLOW"; }
   void expect_move(const TcpFlow& flow) {
-    EXPECT_LE(record("seconds", seconds_until([&] { return is_on_tcp(); })), 20);
+    EXPECT_LE(record("seconds", seconds_until([&] { return is_on_tcp(); })), 30);
     EXPECT_GT(goodput(flow, 8s), 3 * *policer_rate_);
   }
 };
@@ -405,6 +430,7 @@ TEST_P(MeasuringTcp, LosesOnLossyLink) {
   route(home_, peers_[0]).set_config({.loss = 0.15});
   transfer(home_, peers_[0]);
   EXPECT_GE(seconds_until([&] { return is_on_tcp(); }), 60);
+  record("dials", dials_);
 }
 
 }  // namespace

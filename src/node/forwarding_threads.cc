@@ -80,7 +80,10 @@ void Node::sweep_traffic(Instant now) {
     session->mark_used(now);
     if (is_use) state_.idle.record_use(now);
     paths_.handle_sent(now, Instant{session->swept_sent_ns}, *session);
-    if (traffic.has_sent_large.exchange(false) || !paths_.mtu_is_known(*session))
+    // Between peers, the agent starts the first search by itself.
+    const bool is_with_hub = session->is_to_hub() || !PathManager::has_agent(*session);
+    const bool needs_search = is_with_hub && !paths_.mtu_is_known(*session);
+    if (traffic.has_sent_large.exchange(false) || needs_search)
       paths_.start_mtu_discovery(now, *session);
   }
   session_manager_.handle_device_events(now);

@@ -119,7 +119,12 @@ void PathManager::handle_mtu_probe_reply(Instant now, Session& session, const wi
 void PathManager::handle_losses(Instant now, Session& session, std::size_t packets) {
   constexpr std::size_t kBlackHolePackets = 8;
   if (packets == 0 || !mtu_search(session)) return;
-  mtu_search(session)->doubt();
+  // A black hole builds no queue. Loss behind a long one is congestion, which probes would add to.
+  if (session.link()) {
+    const congestion::PathStats stats = session.link()->path().stats();
+    if (stats.min_rtt > 0ns && stats.smoothed_rtt > stats.min_rtt + 250ms) return;
+  }
+  if (mtu_search(session)->is_settled()) mtu_search(session)->doubt();
   if (packets >= kBlackHolePackets) mtu_search(session)->expire(now);
   if (session.path.agent) session.path.agent->handle_lost(now);
 }

@@ -149,6 +149,8 @@ void PathManager::process_events(Instant now, Session& session) {
     if (const auto* selected = std::get_if<path::PathSelected>(&*event)) {
       const wireguard::Route route{selected->selected.path, selected->selected.endpoint};
       if (session.route != route) session.expedite_heartbeat(now);
+      // Sparse traffic lets the node idle, but a move may be the first sign of a failed uplink.
+      if (session.last_data() > now - 5s) idle_.record_use(now);
       session_control_->set_route(now, session, route);
     }
     if (session.id) emit(PeerChanged{*session.id});
@@ -225,16 +227,14 @@ void PathManager::handle_sent(Instant now, Instant sent, Session& session) {
   if (session.is_to_hub() && session.last_data() < now - 1s) return;  // only control traffic
   session.path.agent->request_direct(now);
   session.path.agent->handle_sent(sent, session.route->path, session.route->endpoint);
-  // An acknowledgment comes anyway, so even sparse traffic can afford to insist on a reply.
-  path::ProbedPath* const active = session.path.agent->active_path();
-  const bool awaits_ack = session.link() && !session.link()->path().is_idle();
-  if (active && awaits_ack && !session.uses_path(kTcp)) active->monitor.expect_reply(sent);
   process_events(now, session);
 }
 
 bool PathManager::is_quiet(Instant now, const Session& session) {
-  if (!has_agent(session) || session.is_to_hub()) return false;
-  return session.uses_path(kSocket) && session.path.agent->is_sparse(now);
+  if (!has_agent(session) || !session.path.agent->is_sparse(now)) return false;
+  // Replacing a path that has failed takes the help of the hubs.
+  const path::ProbedPath* const active = session.path.agent->active_path();
+  return active && !session.uses_path(kTcp) && active->monitor.health(now) == path::Health::kAlive;
 }
 
 void PathManager::handle_acks(Instant now, Session& session) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/common/sockets.h"
+#include "proto/path/trial_budget.h"
 #include "proto/stun/request.h"
 
 namespace ginnel::node {
@@ -21,8 +22,9 @@ constexpr int kKeptFrames = 3;  // if all are lost, the peer moves when the old 
 // A direct path that has worked for the minimum starts a new backoff.
 constexpr Nanoseconds kOutageRetryMin = 5s, kOutageRetryMax = 10min;
 constexpr TokenBucket kTcpTrialsPerPeer{1, 15s};
-constexpr Nanoseconds kTrialDialTimeout = 6s, kTrialDialInterval = 100ms;
-constexpr int kTcpInvitations = 3;  // they are not answered, and the path is dropping packets
+constexpr std::uint32_t kLegTrialRateMax = 1'250'000;  // which makes up to 8.3 MB of filler
+// A policer may drop DIAL_ME, so this leaves time for three attempts.
+constexpr Nanoseconds kTrialDialTimeout = 11s, kTrialDialInterval = 100ms;
 
 bool is_tcp_trial(const path::TrialPlan& plan) { return plan.goal == path::TrialPlan::Goal::kTcp; }
 
@@ -43,6 +45,20 @@ std::optional<Endpoint> direct_endpoint_of(const Session& session) {
 
 bool has_filler(const path::Trial& trial) {
   return trial.plan().goal != path::TrialPlan::Goal::kReach;
+}
+
+// The long trains of one session slow down the others on the same uplink for some seconds. Any
+// alternative would beat that rate, so their trials must wait.
+bool is_disturbed(Instant now, const Session& session, const auto& histories,
+                  const SessionTable& sessions) {
+  constexpr Nanoseconds kDisturbanceTime = 5s;
+  for (const auto& [handle, history] : histories) {
+    const Session* const other = sessions.find(handle);
+    if (!other || other == &session || !history.run) continue;
+    const bool was_short = history.run->is_finished && history.run->trial.result().trains <= 1;
+    if (!was_short && now - other->last_trial() < kDisturbanceTime) return true;
+  }
+  return false;
 }
 
 // Without keys, STUN takes the place of a trial's frames.
@@ -87,8 +103,8 @@ void TrialManager::review(Instant now, Session& session) {
 void TrialManager::request_tcp(Instant now, Session& session, const path::TrialPlan& plan) {
   try_tcp_on_first_hop(now, session, plan);
   if (!session.is_relayed() || !knows_tcp_trials(session)) return;
-  for (int i = 0; i < kTcpInvitations; ++i)
-    send(now, session, *session.route, {.step = TrialStep::kInvite, .plan = plan});
+  if (!is_running(histories_[session.handle]))
+    begin(now, session, TrialState::kInviting, rng_.u32(), plan);
 }
 
 void TrialManager::try_tcp_on_first_hop(Instant now, const Session& session,
@@ -140,6 +156,8 @@ bool TrialManager::should_invite(const Session& session, const History& history)
 bool TrialManager::request(Instant now, Session& session, const path::TrialRequest& request) {
   History& history = histories_[session.handle];
   if (is_running(history)) return false;
+  const bool sends_filler = request.plan.goal != path::TrialPlan::Goal::kReach;
+  if (sends_filler && is_disturbed(now, session, histories_, sessions_)) return false;
   const std::uint32_t id = rng_.u32();
   if (!request.plan.is_fresh_port) {
     Run& run = begin(now, session, TrialState::kStarting, id, request.plan);
@@ -163,8 +181,9 @@ bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame&
   // Several peers may ask at once, and only this node sees what that costs its uplink.
   const bool is_charged =
       frame.plan.goal != path::TrialPlan::Goal::kReach && PathManager::has_agent(session);
-  if (is_charged && !paths_.measurement_budget().allows_burst()) return false;
-  if (!kTrialsPerPeer.try_consume(now, history.requests_full_at)) return false;
+  if (is_charged && !path::affords_trial(&paths_.measurement_budget(), frame.plan.goal))
+    return false;
+  if (is_charged && is_disturbed(now, session, histories_, sessions_)) return false;
   path::TrialPlan plan = frame.plan;
   plan.is_sender = !plan.is_sender;
   if (is_tcp_trial(plan) && is_invitation) {
@@ -175,6 +194,11 @@ bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame&
       try_tcp_on_first_hop(now, session, plan);
     return false;
   }
+  if (!kTrialsPerPeer.try_consume(now, history.requests_full_at)) return false;
+  const auto runs_tcp_trial = [](const auto& entry) {
+    return is_running(entry.second) && is_tcp_trial(entry.second.run->trial.plan());
+  };
+  if (is_tcp_trial(plan) && std::ranges::any_of(histories_, runs_tcp_trial)) return false;
   if (is_tcp_trial(plan) && !kTcpTrialsPerPeer.try_consume(now, history.tcp_full_at)) return false;
   if (is_invitation) return begin_with_socket(now, session, frame.id, plan);
   begin(now, session, TrialState::kListening, frame.id, plan);
@@ -285,7 +309,9 @@ void TrialManager::handle_frame(Instant now, Session& session, const wireguard::
     case TrialStep::kReady:
       if (!run->alternative || from.endpoint != run->alternative->endpoint) return;
       break;
-    case TrialStep::kFiller: charge_filler(session, *run); break;
+    case TrialStep::kFiller:
+      if (run->trial.state() == TrialState::kReceiving) charge_filler(session, *run);
+      break;
     case TrialStep::kCheck:
       return send(now, session, from, run->trial.frame(TrialStep::kCheckReply));
     case TrialStep::kKept:
@@ -334,7 +360,8 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
     if (output->frame.step == TrialStep::kFiller) {
       if (!may_send_filler(session, history)) return run.trial.abort(now);
       charge_filler(session, run);
-      history.filler_bytes += path::TrialFrame::kFillerBytes;
+      if (history.filler_bytes <= 2 * session.tx_total())
+        history.filler_bytes += path::TrialFrame::kFillerBytes;
       // The short train often shares the bottleneck, where it would leave a standing queue.
       const bool is_full = run.trial.plan().goal == path::TrialPlan::Goal::kCompare;
       if (is_full && output->frame.train == 0 && session.link())
@@ -353,9 +380,11 @@ bool TrialManager::may_send_filler(const Session& session, const History& histor
   if (session.route != run.current) return false;
   if (history.filler_bytes <= 2 * session.tx_total()) return true;
   // A session with a relay does not count the data that is relayed. Its TCP trials are limited in
-  // number instead, and the connection proves that the filler does not go to a third party.
+  // number and size instead, and the connection proves that the filler does not go to a third
+  // party.
   if (!is_tcp_trial(run.trial.plan()) || !run.alternative || !session.uses_path(kSocket))
     return false;
+  if (run.trial.plan().rate > kLegTrialRateMax) return false;
   if (run.is_requested_here) return true;
   return run.alternative->path == kTcp &&
          run.alternative->endpoint.address == run.current->endpoint.address;
@@ -375,7 +404,7 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   if (run.trial.plan().is_fresh_port && !result.is_answered)
     history.swaps_roles = !history.swaps_roles;
   if (run.is_requested_here && is_tcp_trial(run.trial.plan())) {
-    transports_.handle_trial_result(now, session, result.is_better);
+    if (result.trains > 0) transports_.handle_trial_result(now, session, result.is_better);
   } else if (run.is_requested_here && has_filler(run.trial) && PathManager::has_agent(session)) {
     session.path.agent->handle_trial_result(now, result);
     paths_.process_events(now, session);

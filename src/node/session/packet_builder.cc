@@ -308,6 +308,9 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   const bool has_large = has_sendable_frame(session) && session.frames.front().size() > kFramesMax;
   // A reply to a repeated HELLO stops counting as unanswered once it is written.
   const bool repeats_hello = session.hello.is_unanswered();
+  // Every session between peers starts with a large HELLO, which says nothing about its traffic.
+  const bool greets_peer =
+      session.hello.is_due(now) && PathManager::has_agent(session) && !session.is_to_hub();
   Composed composed;
   // When IP packets and KCP streams share a rate limit, each goes first half of the time.
   const bool is_ip_first =
@@ -327,7 +330,7 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   }
   const ConstBytes plaintext =
       standalone.empty() ? ConstBytes(out).first(composed.size) : ConstBytes(standalone);
-  if (composed.size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
+  if (composed.size > kSafePlaintextBytes && !greets_peer) paths_.start_mtu_discovery(now, session);
   const std::size_t path = repeats_hello ? kSafePlaintextBytes : paths_.frame_capacity(session);
   if (composed.size > (session.wg_client ? out.size() : std::min(path, out.size()))) {
     if (!session.wg_client)

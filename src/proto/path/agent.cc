@@ -11,7 +11,7 @@ constexpr Nanoseconds kInUseWindow = 5s;
 // Sparse traffic often gets no reply, and a probe for each packet would triple its cost. Its path
 // is checked only after this much silence.
 constexpr Nanoseconds kSparseSilence = 3s;
-constexpr Nanoseconds kAckSampleInterval = 500ms;
+constexpr Nanoseconds kAckSampleInterval = 100ms;
 // WireGuard, UDP and IP headers, and the average padding.
 constexpr double kProbeOverheadBytes = 68;
 // Pad probes to the response size to prevent amplification.
@@ -20,6 +20,18 @@ constexpr std::size_t kSmallPadding = ProbeResponse::kBytes - Probe::kFixedBytes
 std::size_t probe_padding(std::size_t overhead_bytes, std::size_t mtu_bytes) {
   if (mtu_bytes == 0) return kSmallPadding;
   return inner_bytes(mtu_bytes, overhead_bytes) - wire::kFrameHeaderBytes - Probe::kFixedBytes;
+}
+
+// If many sessions start together, their first MTU searches overflow a thin link. While they carry
+// only a few small packets, the searches are therefore spread out at random and repeat slowly.
+bool can_search_slowly(const ProbedPath& path, const MeasurementShare& share) {
+  return !path.mtu.is_settled() && !path.mtu.is_doubted() && share.mtu_stretch() > 1;
+}
+
+Nanoseconds search_delay(const ProbedPath& path) {
+  constexpr Nanoseconds kThinLinkRttMin = 20ms;
+  if (path.monitor.rtt() < kThinLinkRttMin) return 0ns;
+  return 2s + 1ms * static_cast<int>(path.transaction % 20'000);
 }
 
 }  // namespace
@@ -150,7 +162,17 @@ void PathAgent::handle_sent(Instant now, PathId path, const Endpoint& to) {
 }
 
 void PathAgent::handle_large_sent(Instant now) {
-  if (ProbedPath* const used = active_path()) used->mtu.on_used(now, share_.mtu_stretch());
+  ProbedPath* const used = active_path();
+  if (!used) return;
+  MtuSearch& mtu = used->mtu;
+  if (!mtu.is_settled()) return mtu.doubt();  // the first search is now urgent
+  // Nothing reports the loss of a few unacknowledged packets, so the bucket pays for confirmations
+  // at the full rate as long as it can.
+  const bool is_postponed = share_.mtu_stretch() > 1 && !mtu.is_doubted() && !mtu.running();
+  const bool has_acks = observations_.acked_at > now - kInUseWindow;
+  if (is_postponed && !has_acks && share_.try_spend(static_cast<double>(mtu.confirmed())))
+    mtu.doubt();
+  mtu.on_used(now, share_.mtu_stretch());
 }
 
 void PathAgent::handle_acked(Instant now, Nanoseconds rtt) {
@@ -247,12 +269,6 @@ void PathAgent::handle_timeout(Instant now) {
   if (timers_.take_expired(Timer::kRoundEnd, now)) end_round(now);
   if (timers_.take_expired(Timer::kRetry, now) && now < demand_until_) start_round(now);
   const bool was_validated = selected_pair() && selected_pair()->is_validated();
-  // Without acknowledgments, a missing reply may be the only sign that large packets are lost.
-  if (ProbedPath* const used = active_path(); used && !used->mtu.is_doubted()) {
-    const bool is_overdue = used->monitor.silence(now) >= 400ms;
-    if (is_overdue && share_.try_spend(static_cast<double>(used->mtu.confirmed())))
-      used->mtu.doubt();
-  }
   for (CandidatePair& pair : pairs_) {
     if (pair.poll_due(now, usage_of(pair))) send_probe(now, pair, 0);
     if (!pair.is_validated()) continue;
@@ -282,16 +298,23 @@ void PathAgent::fail_over(Instant now) {
 // The MTU search sends a probe of the minimum size when data seems to be lost. If that is lost too,
 // the monitor repeats it.
 std::optional<Instant> PathAgent::next_padded_probe(const ProbedPath& path) const {
-  const bool searches = &path == selected_pair() || (&path == active_path() && in_use());
+  const bool searches =
+      &path == selected_pair() || (&path == active_path() && in_use() && path.monitor.rtt());
   const bool repeats = in_use() && path.monitor.health(now_) != Health::kDead;
-  return earlier(searches ? path.mtu.next() : std::nullopt,
-                 repeats ? path.monitor.next_data_probe() : std::nullopt);
+  std::optional<Instant> search = searches ? path.mtu.next() : std::nullopt;
+  if (search && can_search_slowly(path, share_))
+    search = std::max(*search, switched_at_ + search_delay(path));
+  return earlier(search, repeats ? path.monitor.next_data_probe() : std::nullopt);
 }
 
 std::optional<std::size_t> PathAgent::poll_padded_probe(Instant now, ProbedPath& path) {
   const auto due = next_padded_probe(path);
   if (!due || *due > now) return std::nullopt;
-  return due == path.mtu.next() ? path.mtu.poll_due(now, path.monitor.rtt()) : kMtuMinBytes;
+  if (due != path.mtu.next() && due == path.monitor.next_data_probe()) return kMtuMinBytes;
+  // On a thin link, a large probe takes several times the RTT of a small one.
+  const bool can_wait = can_search_slowly(path, share_);
+  const Nanoseconds rtt = path.monitor.rtt().value_or(0ns);
+  return path.mtu.poll_due(now, can_wait ? rtt + std::min<Nanoseconds>(7 * rtt, 500ms) : rtt);
 }
 
 std::optional<Instant> PathAgent::next_probe(const RelayPath& relay) const {

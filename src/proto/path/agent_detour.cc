@@ -23,8 +23,9 @@ constexpr Nanoseconds kBypassGrace = 60s;
 // Hysteresis: a path that has narrowly lost a trial must not come back for its lower cost.
 constexpr double kWinnerBonus = 1.12;
 // Sparse traffic pays for too few samples to compare paths. They are measured at the full rate for
-// this long after a change, and for a little longer while a decision is pending.
-constexpr Nanoseconds kInvestigationTime = 20s, kDecisionTime = 3s;
+// this long on a new path, and briefly whenever a decision may be pending.
+constexpr Nanoseconds kInvestigationTime = 20s, kDecisionTime = 5s;
+constexpr double kExchangeBytes = 200;  // a MEASURE and its response, with headers
 // A hub forgets the direct path of a detour after three seconds without a MEASURE.
 constexpr double kHubDetourStretchMax = 2;
 
@@ -55,15 +56,31 @@ void PathAgent::investigate_change(Instant now, const ProbedPath& path,
   const Margin margin = kAutoMargins.to_start;
   const bool favors_move =
       &path == active_path() ? margin.is_met(known->high_rtt, rtt) : margin.is_met(rtt, known->rtt);
-  if (favors_move) share_.investigate(now, kInvestigationTime);
+  if (!favors_move || share_.stretch(now) == 1) return;
+  // The cause may be a queue that all paths share, where more probes would only do harm. One sample
+  // of each path shows whether there is anything to decide.
+  for (auto& [id, survey] : surveys_) {
+    if (!survey.probed_at || now - *survey.probed_at < kDecisionTime) continue;
+    if (!share_.allows_trial()) return;
+    survey.probed_at.reset();
+    config_.measurement_budget->spend(kExchangeBytes);
+  }
 }
 
 void PathAgent::handle_lost(Instant now) {
-  if (should_measure(now)) share_.investigate(now, kDecisionTime);
+  if (!should_measure(now) || !observations_.min_rtt) return;
+  // Loss behind a queue is congestion, which probes would add to.
+  if (active_path()->monitor.rtt() < *observations_.min_rtt * 5 / 4 + 10ms)
+    share_.investigate(now, kDecisionTime);
 }
 
 bool PathAgent::should_measure(Instant now) const {
-  return config_.is_leader && now < measure_until_ && active_.has_value();
+  // If a detour fails toward the leader, the traffic seems to end there. The leader must measure
+  // long enough to notice the failure, and to announce its move.
+  const bool watches_detour =
+      !config_.is_to_hub && (detour_ || detour_changed_at_ >= measure_until_);
+  return config_.is_leader && now < measure_until_ + (watches_detour ? 2s : 0s) &&
+         active_.has_value();
 }
 
 bool PathAgent::is_pinned() const {
@@ -150,6 +167,8 @@ void PathAgent::compare_paths(Instant now) {
   timers_.set(Timer::kMeasure, now + kContenderInterval);
   if (has_direct_path()) direct_seen_at_ = now;
   if (now - direct_seen_at_ > kBypassGrace) is_bypassing_ = false;
+  // Light traffic is sampled rarely, and the time between its samples is no backlog.
+  if (meter_.offered() < PathMonitor::kLightLoad) unsaturated_at_ = now;
   // With a single path, only a fresh port or TCP could do better, and only under load.
   const std::uint64_t bytes = total_bytes(traffic_);
   const auto recent = static_cast<double>(bytes - std::exchange(compared_bytes_, bytes));
@@ -163,6 +182,8 @@ void PathAgent::compare_paths(Instant now) {
     choice = {all.index_of(active_), Verdict::kMeasuring};
   const auto [index, verdict] = choice;
   explanation_.record(is_pinned() ? Verdict::kPinned : verdict);
+  // If only its losses speak against the direct path, it takes new samples to outweigh them.
+  if (verdict == Verdict::kStillBetter && lead_of(kSocket)) share_.investigate(now, kDecisionTime);
   if (verdict == Verdict::kPreferredUp) surveys_[kSocket].hold.extend(now);
   if (const PathId next = all.routes[index].path; is_move(verdict))
     set_detour(now, next == kSocket ? std::nullopt : std::optional(next), verdict);
@@ -176,7 +197,13 @@ void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict v
   const bool is_watched = route == selected_ || route == active_ || survey.probes < kFirstProbes;
   Nanoseconds interval = is_watched ? kMeasureInterval : kSurveyInterval;
   if (verdict == Verdict::kMeasuring && route.path != kSocket) interval = kContenderInterval;
-  if (verdict == Verdict::kMeasuring || survey.probes == 0) share_.investigate(now, kDecisionTime);
+  const bool is_recent = survey.result && now - survey.result->at < kMeasureLifetime;
+  if ((verdict == Verdict::kMeasuring && is_recent) || survey.probes == 0)
+    share_.investigate(now, kDecisionTime);
+  const bool is_detour_missing = detour_ && route == active_ &&
+                                 survey.probed_at < now - PathMonitor::kTimeout &&
+                                 active_path()->monitor.unanswered() > 0;
+  if (is_detour_missing) share_.investigate(now, kDecisionTime);
   double stretch = share_.stretch(now);
   if (config_.is_to_hub && detour_ && route.path == kSocket)
     stretch = std::min(stretch, kHubDetourStretchMax);

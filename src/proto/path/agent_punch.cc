@@ -27,6 +27,7 @@ constexpr Nanoseconds kCallRetryInterval = 300ms;
 constexpr Nanoseconds kRoundDuration = 3s;
 // Delays between failed rounds.
 constexpr std::array<Nanoseconds, 5> kRetryBackoff = {1s, 5s, 15s, 60s, 60s};
+constexpr Nanoseconds kSparseRetryInterval = 5min;  // replaces the last delay
 constexpr Nanoseconds kLanRetryInterval = 30s;
 // A small sealed probe at IP level: 48 bytes inside, 32 sealed, 28 or 48 of UDP and IP.
 constexpr std::size_t kProbeIpBytes = 128;
@@ -246,7 +247,9 @@ void PathAgent::end_round(Instant now) {
   if (has_direct_path()) {
     failures_ = 0;
   } else {
-    timers_.set(Timer::kRetry, now + kRetryBackoff[std::min(failures_, kRetryBackoff.size() - 1)]);
+    const std::size_t step = std::min(failures_, kRetryBackoff.size() - 1);
+    const bool saves_probes = step == kRetryBackoff.size() - 1 && is_sparse(now);
+    timers_.set(Timer::kRetry, now + (saves_probes ? kSparseRetryInterval : kRetryBackoff[step]));
     ++failures_;
     failure_ = diagnose_failure();
   }

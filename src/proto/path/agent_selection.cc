@@ -21,6 +21,13 @@ enum Rank { kLanRank, kDirectRank, kQuietLanRank, kQuietDirectRank, kHubRank, kP
 
 bool drops_data(const CandidatePair& at) { return at.is_validated() && at.monitor.drops_data(); }
 
+// On a congested link, sessions move back and forth. A search for each move would keep it
+// congested.
+void refresh_mtu(Instant now, MtuSearch& mtu) {
+  if (mtu.is_settled()) return mtu.expire(now);
+  mtu.start(now);
+}
+
 }  // namespace
 
 std::string_view attempt_result_name(AttemptResult result) {
@@ -101,7 +108,7 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Ver
   if (std::exchange(selected_, next) != next && has_direct_path()) {
     switched_at_ = now;
     if (!timers_.is_set(Timer::kIdle)) timers_.set(Timer::kIdle, now + config_.idle_after);
-    if (selected_pair()->is_validated()) selected_pair()->mtu.start(now);
+    if (selected_pair()->is_validated()) refresh_mtu(now, selected_pair()->mtu);
     // A detour that has only beaten other relays yields to a direct path.
     if (config_.is_leader && !is_bypassing_) detour_.reset();
   }
@@ -131,8 +138,9 @@ void PathAgent::update_active(Instant now, Verdict verdict) {
     if (previous && verdict >= Verdict::kPinned) explanation_ = {.last_change = verdict};
     unsaturated_at_ = now;
     observations_ = {};
+    if (next) observations_.min_rtt = active_path()->monitor.rtt();
     if (next) active_path()->monitor.forget_load();
-    if (next && next->path != kSocket) active_path()->mtu.start(now);
+    if (next && next->path != kSocket) refresh_mtu(now, active_path()->mtu);
     has_moved_ = true;
   }
   refresh_reason();

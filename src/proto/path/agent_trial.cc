@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "proto/path/agent.h"
+#include "proto/path/trial_budget.h"
 
 namespace ginnel::path {
 namespace {
@@ -28,6 +29,7 @@ constexpr Nanoseconds kPolicerMemory = 60s;
 constexpr Nanoseconds kComparisonLifetime = 30min;
 // Voice and interactive traffic stay below this rate, and would suffer from TCP's ordering.
 constexpr double kTcpTrialRateMin = 32'000;
+constexpr Nanoseconds kTcpTrialCalmTime = 6s;
 
 }  // namespace
 
@@ -71,12 +73,22 @@ bool PathAgent::is_fresh_port_due(Instant now) const {
 // Internet-wide analysis of traffic policing", 2016).
 void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
   Observations& seen = observations_;
-  seen.min_rtt = std::min(rtt, seen.min_rtt.value_or(rtt));
-  if (rtt > *seen.min_rtt * 9 / 8 + 10ms) seen.queued_at = now;
-  if (seen.queued_at > now - DeliveryMeter::kWindow) return;
+  const auto [low, high] = std::minmax({rtt, seen.min_rtt.value_or(rtt)});
+  seen.min_rtt = low;
   // While the rate rises, the data in flight looks like loss.
-  if (meter_.offered() < PathMonitor::kLightLoad || meter_.is_rising()) return;
-  if (meter_.loss() > kPolicerLoss) seen.policed_at = now;
+  const bool is_loaded =
+      is_saturated(now) || (meter_.offered() >= PathMonitor::kLightLoad && meter_.is_overloaded());
+  const bool is_lossy = is_loaded && !meter_.is_rising() && meter_.loss() > kPolicerLoss;
+  // A much lower RTT shows that the earlier ones included a queue.
+  const bool has_queue = high > low * 9 / 8 + 10ms;
+  const bool had_queue = seen.queued_at > now - DeliveryMeter::kWindow;
+  if (has_queue) {
+    seen.queued_at = now;
+    const bool was_mistaken = rtt == low || (is_lossy && had_queue);
+    if (was_mistaken) seen.policed_at.reset();
+  } else if (is_lossy && !had_queue) {
+    seen.policed_at = now;
+  }
 }
 
 PathAgent::TrialReason PathAgent::trial_reason(Instant now) const {
@@ -99,7 +111,8 @@ bool PathAgent::verify_capacity(Instant now, const SelectedPath& route) {
   if (trial_) return false;
   const Survey& survey = surveys_[route.path];
   if (now < survey.tried_until) return true;
-  if (share_.allows_trial() && survey.backoff.is_due(now, true))
+  if (affords_trial(config_.measurement_budget, TrialPlan::Goal::kMeasure) &&
+      survey.backoff.is_due(now, true))
     request_trial(route, {.goal = TrialPlan::Goal::kMeasure});
   return false;
 }
@@ -110,12 +123,14 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (trial_ || !is_saturated(now) || meter_.is_rising()) return;
   if (rate < kSteadyRatio * active_path()->monitor.estimate(now).rate) return;
   if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
-  if (!share_.allows_trial()) return;
+  const bool may_compare = affords_trial(config_.measurement_budget, TrialPlan::Goal::kCompare);
   const TrialReason reason = trial_reason(now);
-  const bool tries_port = reason != TrialReason::kNone && is_fresh_port_due(now);
+  const bool tries_port = may_compare && reason != TrialReason::kNone && is_fresh_port_due(now);
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
-  if (active_->path == kSocket && tries_port) return request_trial(*selected_, fresh_port);
-  for (std::size_t i = 0; i < all.routes.size(); ++i) {
+  // A policer suggests a throttled flow. Otherwise the route is the more likely cause.
+  if (active_->path == kSocket && tries_port && observations_.policed_at)
+    return request_trial(*selected_, fresh_port);
+  for (std::size_t i = 0; may_compare && i < all.routes.size(); ++i) {
     const SelectedPath& route = all.routes[i];
     const Option& option = all.options[i];
     if (route.path == active_->path || option.health != Health::kAlive) continue;
@@ -129,9 +144,13 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
   if (tries_port) return request_trial(*selected_, fresh_port);
-  if (reason == TrialReason::kThrottled && rate >= kTcpTrialRateMin &&
-      tcp_backoff_.is_due(now, false))
-    request_trial(*active_, {.goal = TrialPlan::Goal::kTcp});
+  if (reason != TrialReason::kThrottled || rate < kTcpTrialRateMin) return;
+  // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
+  // control builds on it.
+  if (!share_.has_node_collapsed() && observations_.queued_at > now - kTcpTrialCalmTime) return;
+  constexpr auto kGoal = TrialPlan::Goal::kTcp;
+  if (tcp_backoff_.is_due(now, false) && affords_trial(config_.measurement_budget, kGoal))
+    request_trial(*active_, {.goal = kGoal});
 }
 
 std::optional<TrialRequest> PathAgent::poll_trial() {
@@ -152,6 +171,7 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   if (result.trains > 1 && !result.is_better) {
     const auto postpone = [&](Instant& at) { at = std::max(at, now + kRecoveryTime); };
     postpone(port_backoff_.early_at);
+    unsaturated_at_ = now;
     for (auto& [path, other] : surveys_) postpone(other.backoff.early_at);
   }
   if (plan.is_fresh_port) {

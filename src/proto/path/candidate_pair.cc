@@ -130,7 +130,8 @@ Instant CandidatePair::validated_probe_due(const Usage& usage) const {
   const Instant last_receive = monitor.last_received().value_or(since_);
   // A backup path is only of use while its NAT mappings last.
   if (!usage.selected)
-    return last_probe_ + (usage.is_sparse ? kSparseBackupProbeInterval : kBackupProbeInterval);
+    return last_probe_ + (usage.is_sparse ? std::min(usage.keepalive, kSparseBackupProbeInterval)
+                                          : kBackupProbeInterval);
   if (!usage.in_use) return last_receive + usage.keepalive;
   const Nanoseconds silence = usage.is_sparse ? usage.keepalive : kHeartbeatInterval;
   // With acknowledgments, probes only serve the comparison with the backup paths.

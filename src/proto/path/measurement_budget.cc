@@ -10,8 +10,8 @@ namespace {
 constexpr double kRoutineShare = 0.05;
 constexpr double kBurstShare = 0.02;
 constexpr double kFloorRate = 16;  // of a node, for routine probes and again for bursts
-// What the probes of a session cost at their full rate.
-constexpr double kSmallProbeRate = 400, kMtuProbeRate = 800;
+// What the probes of both ends of a session cost at their full rate.
+constexpr double kSmallProbeRate = 400, kMtuProbeRate = 1600;
 constexpr double kStretchMax = 1000;
 constexpr double kSparseRate = 600;  // three pings per second are below, and five above
 
@@ -23,8 +23,8 @@ constexpr double kUsageMax = 3;
 // Many sessions may start to investigate at once. All of them stop at this usage.
 constexpr double kInvestigationUsageMax = 1.1;
 
-constexpr double kRateSeconds = 2;
-constexpr Nanoseconds kNodePeakLifetime = 60s, kSessionCountPeriod = 10s;
+constexpr double kRateSeconds = 2, kPeakSeconds = 120;  // time constants
+constexpr Nanoseconds kSessionCountPeriod = 10s;
 constexpr double kCollapseRatio = 0.6;
 
 }  // namespace
@@ -43,14 +43,16 @@ void MeasurementBudget::record_traffic(Instant now, Instant previous, double byt
   const double elapsed = to_seconds(std::max(now - rate_.updated_at(), 0ns));
   spent_ = std::max(spent_ - kBurstShare * bytes - kFloorRate * elapsed, 0.0);
   rate_.add(now, bytes);
-  if (rate_.value() >= peak_rate_ || now - peak_at_ > kNodePeakLifetime) {
+  if (now - peak_at_ >= 1s) {
+    const double decay = peak_rate_ * (1 - std::exp(-to_seconds(now - peak_at_) / kPeakSeconds));
     // Sparse traffic could never repay the filler of a transfer that has ended, so what was spent
     // shrinks with the bucket.
-    const double used = usage();
-    peak_rate_ = rate_.value();
+    const bool has_ended = peak_rate_ > 10 * std::max(rate_.value(), kSparseRate);
+    if (has_ended) spent_ = std::max(spent_ - kUsageMax * kBucketSeconds * decay, 0.0);
+    peak_rate_ -= decay;
     peak_at_ = now;
-    spent_ = std::min(spent_, used * capacity());
   }
+  peak_rate_ = std::max(peak_rate_, rate_.value());
   if (now - period_start_ >= kSessionCountPeriod) {
     period_start_ = now;
     previous_sessions_ = sessions_;
