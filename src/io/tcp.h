@@ -43,8 +43,6 @@ class TcpStream {
   IoResult write(ConstBytes bytes);
   // Sets TCP_NOTSENT_LOWAT, where it exists.
   void limit_unsent(std::size_t bytes);
-  // Returns the previous algorithm. Has no effect if `name` is unavailable.
-  std::string swap_congestion_control(const std::string& name);
   // The connection fails if data stays unacknowledged this long.
   void set_user_timeout(Nanoseconds timeout);
   // Probes an idle connection, which fails after `timeout` of silence. Returns false unless this is

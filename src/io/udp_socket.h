@@ -72,8 +72,6 @@ class UdpSocket {
   // Datagrams that the kernel dropped on all queues, mostly because a buffer was full. Wraps.
   // Windows does not count them.
   std::uint32_t drops() const;
-  // Kernel memory taken by the datagrams that wait to be received, on all queues.
-  std::uint32_t backlog_bytes() const;
 
  private:
   UdpSocket(Fd fd, std::uint16_t family) : fd_(std::move(fd)), family_(family) {}

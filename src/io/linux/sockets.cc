@@ -113,15 +113,6 @@ void TcpStream::limit_unsent(std::size_t bytes) {
   set_option(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
 }
 
-std::string TcpStream::swap_congestion_control(const std::string& name) {
-  std::array<char, 32> previous{};
-  socklen_t size = previous.size() - 1;
-  (void)::getsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, previous.data(), &size);
-  size = static_cast<socklen_t>(name.size());
-  (void)::setsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, name.data(), size);
-  return previous.data();
-}
-
 std::size_t TcpStream::unacknowledged() const {
   int bytes = 0;
   return ::ioctl(fd_.get(), TIOCOUTQ, &bytes) == 0 ? static_cast<std::size_t>(bytes) : 0;

@@ -188,10 +188,4 @@ std::uint32_t UdpSocket::drops() const {
   return total;
 }
 
-std::uint32_t UdpSocket::backlog_bytes() const {
-  std::uint32_t total = memory_info(fd(), SK_MEMINFO_RMEM_ALLOC);
-  for (const auto& other : other_queues_) total += other->backlog_bytes();
-  return total;
-}
-
 }  // namespace ginnel::io

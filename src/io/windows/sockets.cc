@@ -141,8 +141,6 @@ void TcpStream::set_user_timeout(Nanoseconds timeout) {
 void TcpStream::limit_unsent(std::size_t) {}
 
 // The algorithm is a system-wide setting.
-std::string TcpStream::swap_congestion_control(const std::string&) { return {}; }
-
 TcpStream::Progress TcpStream::progress() const {
   DWORD version = 0;
   DWORD size = 0;

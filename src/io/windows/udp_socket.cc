@@ -159,9 +159,4 @@ int UdpSocket::send_one(Outgoing message) const {
 
 std::uint32_t UdpSocket::drops() const { return 0; }
 
-std::uint32_t UdpSocket::backlog_bytes() const {
-  u_long bytes = 0;
-  return ::ioctlsocket(fd(), FIONREAD, &bytes) == 0 ? bytes : 0;
-}
-
 }  // namespace ginnel::io

@@ -48,8 +48,8 @@ class PathManager : Component {
   // Returns the longest time by which a packet from `from` can have overtaken those on the route.
   static std::optional<Nanoseconds> lead_over_route(const Session& session,
                                                     const wireguard::Route& from);
-  // Returns true if the session's IP packets are too few, and too independent of the hubs, to keep
-  // the node from becoming idle.
+  // Returns true if the session's path works, and its IP packets are too few to keep the node from
+  // becoming idle.
   static bool is_quiet(Instant now, const Session& session);
   path::MeasurementBudget& measurement_budget() { return measurement_budget_; }
   // Returns true if the session is relayed by choice.

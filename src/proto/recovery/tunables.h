@@ -182,9 +182,8 @@ struct TransportTunables {
     double saturation_rate_max = 150e6 / 8;  // empirical
     double saturation_exit_ratio = 1.25;     // of saturation_rate_max; empirical
     // Below this RTT, the bottleneck is usually a host.
-    Nanoseconds lan_rtt_max = 5ms;          // empirical
-    Nanoseconds standing_queue_min = 25ms;  // empirical
-    // Outlasts the UDP throttling probe, which needs 2 s of the same queue.
+    Nanoseconds lan_rtt_max = 5ms;             // empirical
+    Nanoseconds standing_queue_min = 25ms;     // empirical
     Nanoseconds saturation_time_min = 2400ms;  // empirical
     std::uint8_t measured_hold_seconds = 60;   // loss and saturation; empirical
     std::uint8_t known_hold_seconds = 3;       // other reasons; empirical: outlasts a loss report

@@ -18,7 +18,7 @@
 
 namespace ginnel::wire {
 
-// Version 5 has the frames of version 4, and states that the node can read network level 2.
+// Version 5 adds the trial of TCP, and states that the node can read network level 2.
 inline constexpr std::uint8_t kWireVersion = 5;
 // Compatibility with 0.3: its version.
 inline constexpr std::uint8_t kWireVersionMin = 4;
