@@ -140,7 +140,6 @@ void TcpStream::set_user_timeout(Nanoseconds timeout) {
 // Windows sizes the send buffer to the path by itself. Setting SO_SNDBUF would turn that off.
 void TcpStream::limit_unsent(std::size_t) {}
 
-// The algorithm is a system-wide setting.
 TcpStream::Progress TcpStream::progress() const {
   DWORD version = 0;
   DWORD size = 0;

@@ -179,6 +179,7 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
     peak_since_port_trial_ /= 2;
     if (!result.is_better) return;
     peak_since_port_trial_ = 0;
+    observations_.policed_at.reset();  // or the new flow would be tried against TCP
     tried->monitor.reset_loss();
   }
   if (!result.rate) return;
