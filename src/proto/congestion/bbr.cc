@@ -174,9 +174,9 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
     high_rtt_since_ = now;
     high_rtt_rounds_ = 0;
   }
-  const bool is_expired = now - *min_rtt_stamp_ > kParams.min_rtt_filter_len ||
-                          (high_rtt_rounds_ >= kParams.stale_rtt_rounds &&
-                           now - high_rtt_since_ > kParams.stale_rtt_time);
+  const bool has_jumped = high_rtt_rounds_ >= kParams.stale_rtt_rounds &&
+                          now - high_rtt_since_ > kParams.stale_rtt_time;
+  const bool is_expired = has_jumped || now - *min_rtt_stamp_ > kParams.min_rtt_filter_len;
   if (min_rtt_ && latest_rtt_ >= *min_rtt_ && !is_expired) return;
   // Deviation: an app-limited sender has no queue to drain, so it skips ProbeRTT and waits for a
   // low sample. A high one may be due to its own bypassed packets.
@@ -188,7 +188,9 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   const bool joins_probe = may_probe && may_have_hidden_queue();
   if ((is_expired || joins_probe) && in_flight > 0 && !is_app_limited_) enter_probe_rtt(now);
   // While the queue overflows, other flows refill it during ProbeRTT, so a higher RTT is less
-  // likely to mean a longer route.
+  // likely to mean a longer route. After a jump, however, the apparent overflow may be the new
+  // route's random loss.
+  if (has_jumped) inflight_hi_ = {};
   const bool keeps_base = inflight_hi_.is_set() && !queue_.is_base_stale(now);
   if (is_expired && !keeps_base) queue_.reset_base(now);
   min_rtt_ = latest_rtt_;
@@ -259,7 +261,14 @@ void Bbr::enter(Instant now, State state) {
 
 void Bbr::enter_probe_rtt(Instant now) {
   inherits_queue_ = false;
-  full_bw_count_ = 0;  // a stale min_rtt may have kept Startup from growing
+  // The link may have slowed down since Startup measured max_bw. Together with the higher min_rtt,
+  // that would flood it for many long rounds, so Startup begins again.
+  if (!full_bw_reached_) {
+    max_bw_ = {};
+    full_bw_ = 0;
+    full_bw_count_ = 0;
+    cwnd_ = std::min(cwnd_, kParams.initial_cwnd);
+  }
   // A window based on max_bw would not drain the queue if the bandwidth has just fallen.
   const double recent_bdp = recent_bw() * to_seconds(round_time());
   const double gain = has_queue() ? kParams.probe_rtt_queued_gain : kParams.probe_rtt_cwnd_gain;
