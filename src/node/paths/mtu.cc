@@ -125,7 +125,9 @@ void PathManager::handle_losses(Instant now, Session& session, std::size_t packe
     if (stats.min_rtt > 0ns && stats.smoothed_rtt > stats.min_rtt + 250ms) return;
   }
   if (mtu_search(session)->is_settled()) mtu_search(session)->doubt();
-  if (packets >= kBlackHolePackets) mtu_search(session)->expire(now);
+  // If small packets get through, their ACKs report the large ones as lost one at a time. The
+  // losses are therefore added up.
+  if (packets > session.repair->lost % kBlackHolePackets) mtu_search(session)->expire(now);
   if (session.path.agent) session.path.agent->handle_lost(now);
 }
 
