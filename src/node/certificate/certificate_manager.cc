@@ -208,6 +208,7 @@ void CertificateManager::handle_timeout(Instant now) {
   if (!rotation_ || rotation_->deadline > now) return;
   rotation_.reset();
   store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
+  handle_trust_changed(now);                 // as in finish_rotation()
   emit(KeyRotated{Error{Errc::kTimeout, "key rotate: the new key was not stored in time",
                         "ginnel doctor; the old key is still in use"}});
 }
