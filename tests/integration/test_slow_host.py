@@ -13,6 +13,7 @@ import subprocess
 import pytest
 
 from support.host_lab import CAFE, EVERYTHING, OFFICE, PRINTER, WEB, Lab, assert_reaches, configure, in_mounts_of
+from support.mesh import NodeFailed
 from support.polling import wait_for
 from support.probes import can_ping, query_dns, route_states
 from support.resolved import Resolved
@@ -121,6 +122,13 @@ def test_public_subnet_never_counts_as_the_internet_while_it_is_added_or_removed
         for _ in nft.steps(start(lab, lab.hub, "route", change, f"{WEB[0]}/32")):
             assert not can_ping(lab.laptop.ns, WEB[0])
     assert_reaches(lab.laptop.ns, WEB[0])
+
+
+def test_removal_of_a_route_reports_that_nft_has_failed(lab):
+    lab.hub.cli("route", "add", OFFICE[0])
+    in_mounts_of(lab.hub.process, "mount --bind /bin/false /usr/sbin/nft")
+    with pytest.raises(NodeFailed, match="the firewall may still allow it"):
+        lab.hub.cli("route", "rm", OFFICE[0])
 
 
 def test_kill_switch_that_is_turned_on_just_before_a_stop(lab):

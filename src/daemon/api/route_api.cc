@@ -351,6 +351,14 @@ void RouteApi::start_change() {
                        after.refuse != before.refuse;
   store(after, [=, this](const EditResult& stored) {
     if (!stored) return finish_change(Fail(stored.error()));
+    // The route is withdrawn, but the old firewall would still forward for a peer that ignores
+    // that.
+    const bool has_withdrawn = edit == Edit::kRemove && after.advertise != before.advertise;
+    if (manager && has_withdrawn && manager->firewall_failure()) {
+      Error error = *manager->firewall_failure();
+      error.text = "the route is withdrawn, but the firewall may still allow it: " + error.text;
+      return finish_change(Fail(error));
+    }
     if (!manager || edit == Edit::kRemove) return finish_change(changed);
     const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
     if (!failure) return finish_change(changed);
