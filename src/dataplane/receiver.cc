@@ -192,7 +192,9 @@ void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
 
 void Receiver::handle_ip(const RxContext& rx, const Origin& origin, Bytes plaintext,
                          ReceiveOutput& out) {
-  if (!origin.ip_allowed) return count_peer_drop(origin, Drop::kNotReady);
+  // A session's first packet can arrive while the peer's HELLO still waits for the control thread.
+  // That thread sees both in order, so it decides.
+  if (!origin.ip_allowed) return punt_to_control(rx, origin, plaintext, out);
   const auto ip = IpPacket::parse(plaintext);
   if (!ip) return count_peer_drop(origin, ip.error());
   const Destination* const sender = rx.table.route(ip->source);

@@ -138,14 +138,15 @@ TEST(Receiver, SendsIcmpErrorIfIpv6Disabled) {
   EXPECT_FALSE(rx.out.tun.empty());
 }
 
-TEST(Receiver, UnauthenticatedSessionAcceptsOnlyFrames) {
+TEST(Receiver, UnauthenticatedSessionIsLeftToTheControlThread) {
   ReceiverHarness rx({.ip_allowed = false});
   rx.receive(rx.sealed(make_packet(rx.link.packet_spec(true, true, 10))));
   EXPECT_TRUE(rx.out.tun.empty());
-  EXPECT_EQ(rx.dropped(Drop::kNotReady), 1u);
-  rx.receive(rx.sealed(ByteVector(16, std::byte{1})));
   ASSERT_EQ(rx.items().size(), 1u);
   EXPECT_EQ(rx.items()[0].kind, Kind::kFrames);
+  rx.receive(rx.sealed(ByteVector(16, std::byte{1})));
+  ASSERT_EQ(rx.items().size(), 2u);
+  EXPECT_EQ(rx.items()[1].kind, Kind::kFrames);
 }
 
 TEST(Receiver, DropsFramesFromWgClient) {
