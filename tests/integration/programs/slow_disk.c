@@ -1,5 +1,5 @@
-// LD_PRELOAD shim that delays each sync by 400 ms while the file GINNEL_SLOW_DISK exists. While that
-// file is not empty, syncs do not return at all.
+// LD_PRELOAD shim that delays each sync by 400 ms while the file GINNEL_SLOW_DISK exists. While
+// that file is not empty, syncs do not return at all.
 #define _GNU_SOURCE
 #include <stdlib.h>
 #include <sys/stat.h>
