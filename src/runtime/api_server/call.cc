@@ -82,8 +82,37 @@ void Call::on_written(std::size_t bytes) {
   maybe_report_missed();
 }
 
+// Lines that wait for the server's thread. They can outlive the Call.
+class Call::Batch {
+ public:
+  explicit Batch(std::string line) : bytes_(line.size()) { lines_.push_back(std::move(line)); }
+
+  // Returns false if the batch is full, or has been taken.
+  bool append(const std::string& line) {
+    const std::lock_guard lock(mutex_);
+    if (lines_.empty() || bytes_ + line.size() > kBytesMax) return false;
+    bytes_ += line.size();
+    lines_.push_back(line);
+    return true;
+  }
+  std::vector<std::string> take() {
+    const std::lock_guard lock(mutex_);
+    return std::exchange(lines_, {});
+  }
+
+ private:
+  static constexpr std::size_t kBytesMax = 8192;
+  std::mutex mutex_;
+  std::vector<std::string> lines_;
+  std::size_t bytes_;
+};
+
+// Many clients may replay the log at once. With a task and a system call for each line, other
+// requests would wait behind tens of thousands of them.
 void Call::post_line(std::string line) {
-  post([line = std::move(line)](Connection& c) { c.send_line(line); });
+  if (batch_ && batch_->append(line)) return;
+  batch_ = std::make_shared<Batch>(std::move(line));
+  post([batch = batch_](Connection& c) { c.send_lines(batch->take()); });
 }
 
 // Sends the number of missed lines.

@@ -33,6 +33,7 @@ class Call : public Exchange {
   void on_written(std::size_t bytes);
 
  private:
+  class Batch;
   enum class Phase : std::uint8_t { kOpen, kStreaming, kDone };
   template <class Action>
   void post(Action action);  // on the server's thread, if the connection still exists
@@ -50,6 +51,7 @@ class Call : public Exchange {
   Phase phase_ = Phase::kOpen;
   std::size_t missed_lines_ = 0;  // dropped because the client is slow
   std::function<void()> cancel_handler_;
+  std::shared_ptr<Batch> batch_;  // the latest
 };
 
 }  // namespace ginnel::local_api

@@ -193,9 +193,16 @@ void Connection::begin_stream() {
   push({head + "Connection: close\r\nTransfer-Encoding: chunked\r\n\r\n"});
 }
 
-void Connection::send_line(const std::string& line) {
+// Our clients expect an HTTP chunk for each line.
+void Connection::send_lines(const std::vector<std::string>& lines) {
   begin_stream();
-  if (phase_ == Phase::kStreaming) push({encode_chunk(line), line.size()});
+  if (phase_ != Phase::kStreaming) return;
+  Chunk all;
+  for (const std::string& line : lines) {
+    all.bytes += encode_chunk(line);
+    all.line_bytes += line.size();
+  }
+  push(std::move(all));
 }
 
 void Connection::end_stream() {

@@ -54,7 +54,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void send_note(const std::string& text);
   void send_response(int status, std::string body, const std::string& content_type);
   void begin_stream();
-  void send_line(const std::string& line);
+  void send_lines(const std::vector<std::string>& lines);
   void end_stream();
   // Gives up the socket. Fails if the client has not waited for the response.
   io::Fd release();
