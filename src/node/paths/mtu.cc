@@ -127,7 +127,8 @@ void PathManager::handle_losses(Instant now, Session& session, std::size_t packe
   if (mtu_search(session)->is_settled()) mtu_search(session)->doubt();
   // If small packets get through, their ACKs report the large ones as lost one at a time. The
   // losses are therefore added up.
-  if (packets > session.repair->lost % kBlackHolePackets) mtu_search(session)->expire(now);
+  const bool adds_up = session.link() && packets > session.repair->lost % kBlackHolePackets;
+  if (packets >= kBlackHolePackets || adds_up) mtu_search(session)->expire(now);
   if (session.path.agent) session.path.agent->handle_lost(now);
 }
 
