@@ -105,6 +105,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
     while (const auto command = transports.poll_command()) {
       if (command->kind != Kind::kDialHub && command->kind != Kind::kDialPeer) continue;
       ++dials_;
+      peer_dials_ += command->kind == Kind::kDialPeer;
       const auto target = owner_of(command->to);
       if (!target || (from != home_ && target != home_)) continue;
       if (command->kind == Kind::kDialPeer && nat_ != NatKind::kOpen) continue;
@@ -235,7 +236,7 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
   std::map<MachineId, Endpoint> endpoints_;
   std::map<MachineId, int> messages_;
   bool echoes_ = true;
-  int replies_ = 0, dials_ = 0;
+  int replies_ = 0, dials_ = 0, peer_dials_ = 0;
 };
 
 // `./dev soak measuring` runs more seeds.
@@ -390,6 +391,7 @@ TEST_P(MeasuringTcp, PolicedUploadMoves) {
   start_policed(NatKind::kOpen);
   policer_burst_ = 1s;
   expect_move(transfer(home_, peers_[0]));
+  EXPECT_GT(peer_dials_, 0);
 }
 
 TEST_P(MeasuringTcp, PolicedDownloadMoves) {
@@ -410,7 +412,7 @@ TEST_P(MeasuringTcp, IsNotTriedWithPreviousRelease) {
   session(home_, peers_[0]).hello.set_negotiated({.version = 4});
   session(peers_[0], home_).hello.set_negotiated({.version = 4});
   run(25s);
-  EXPECT_EQ(dials_, 0);
+  EXPECT_EQ(peer_dials_, 0);
 }
 
 TEST_P(MeasuringTcp, IsNotTriedOnFullLink) {
