@@ -125,6 +125,11 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
   const bool may_compare = affords_trial(config_.measurement_budget, TrialPlan::Goal::kCompare);
   const TrialReason reason = trial_reason(now);
+  // A policer also drops the probes that would reveal it. Until the next one returns, a narrow
+  // relay could win merely because it is tried before a fresh port.
+  const bool may_be_policed =
+      meter_.loss() > kPolicerLoss && observations_.queued_at < now - DeliveryMeter::kWindow;
+  if (reason == TrialReason::kNone && may_be_policed) return;
   const bool tries_port = may_compare && reason != TrialReason::kNone && is_fresh_port_due(now);
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
   // A policer suggests a throttled flow. Otherwise the route is the more likely cause.
