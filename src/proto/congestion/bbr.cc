@@ -9,8 +9,22 @@ namespace ginnel::congestion {
 
 std::uint8_t Bbr::mark() const { return pacing_gain() < 1 || state_ == State::kProbeRtt; }
 
+void Bbr::on_rtt_sample(Instant now, const recovery::RateSample& sample) {
+  previous_rtt_ = std::exchange(latest_rtt_, *sample.rtt);
+  const bool is_new_base = latest_rtt_ < queue_.base_rtt();
+  if (sample.is_round_start) queue_.on_round_start();
+  queue_.add(now, latest_rtt_);
+  // A sender that starts behind a full queue takes the drops for random loss, until it sees a lower
+  // RTT. Jitter yields a lower one now and then too, but does not keep the mean near the maximum.
+  if (!is_new_base) return;
+  const Nanoseconds rtt = random_loss_.rtt_with_room();
+  if (is_queue_full(rtt) && queue_.fill_level(rtt) > kParams.hidden_queue_ratio) random_loss_ = {};
+}
+
 void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
-  if (is_queue_full(latest_rtt_))
+  // A lost packet has no RTT of its own. It was sent between the last two samples, and the queue
+  // may have filled or drained in that time.
+  if (is_queue_full(std::max(latest_rtt_, previous_rtt_)))
     last_at_full_queue_ = std::max(last_at_full_queue_, outcome.number);
   // The last drops of a burst are detected only after the queue has drained.
   const bool was_queue_full = outcome.number <= last_at_full_queue_;
@@ -37,10 +51,7 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
                                                      kParams.min_pipe_cwnd * (1 - sample.loss));
   if (sample.is_round_start)
     app_limited_flight_ = is_app_limited_ ? static_cast<double>(in_flight) + acked : 0;
-  if (sample.rtt) {
-    update_queue_model(now, sample);
-    update_min_rtt(now, sample, static_cast<double>(in_flight));
-  }
+  if (sample.rtt) update_min_rtt(now, sample, static_cast<double>(in_flight));
   update_inflight_hi(now, sample, static_cast<double>(in_flight));
   update_max_bw(now, sample);
   update_ack_aggregation(now, acked);
@@ -50,30 +61,18 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
   update_cwnd(acked);
 }
 
-void Bbr::update_queue_model(Instant now, const recovery::RateSample& sample) {
-  latest_rtt_ = *sample.rtt;
-  const bool is_new_base = latest_rtt_ < queue_.base_rtt();
-  if (sample.is_round_start) queue_.on_round_start();
-  queue_.add(now, latest_rtt_);
-  // A sender that starts behind a full queue takes the drops for random loss, until it sees a lower
-  // RTT. Jitter yields a lower one now and then too, but does not keep the mean near the maximum.
-  if (!is_new_base) return;
-  const Nanoseconds rtt = random_loss_.rtt_with_room();
-  if (is_queue_full(rtt) && queue_.fill_level(rtt) > kParams.hidden_queue_ratio) random_loss_ = {};
-}
-
 void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, double in_flight) {
   const auto acked = static_cast<double>(sample.newly_acked);
   inflight_hi_.on_ack(now, acked);
-  if (!inflight_hi_.take_congestion_event(now, latest_rtt_) || is_app_limited_) return;
-  queue_.on_congestion_event();
+  if (!inflight_hi_.take_congestion_event(now, latest_rtt_)) return;
+  // What an app-limited sender has in flight is no measure of its share, so it sets no limit. It
+  // still lowers an existing one, because under congestion the inner TCP often stalls.
+  if (is_app_limited_ && !inflight_hi_.is_set()) return;
+  queue_.on_congestion_event(in_flight + acked);
   // A queue shrinks when its senders yield. If the RTT does not move, the route has become longer,
   // and the loss is random. Heavy loss is more likely due to senders that have yet to yield.
-  if (queue_.is_steady() && policer_.last_loss() < kParams.heavy_loss_thresh) {
-    queue_.reset_base(now);
-    inflight_hi_ = {};
-    return;
-  }
+  if (queue_.is_steady() && policer_.last_loss() < kParams.heavy_loss_thresh)
+    return accept_new_route(now);
   const double base_bdp = max_bw_.get() * to_seconds(queue_.base_rtt());
   // Deviation: a competitor that ignores loss, such as BBRv1, would push the limit down to a few
   // packets. A transfer therefore keeps a part of what it had before the congestion began. One that
@@ -81,7 +80,13 @@ void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, do
   const double floor = random_loss_.is_clean() ? kParams.retained_bdp * base_bdp : 0;
   const double before_loss = (in_flight + acked) * (1 + sample.loss);
   inflight_hi_.reduce(now, {.inflight = before_loss, .bdp = base_bdp, .floor = floor});
-  random_loss_.on_congestion_event();
+}
+
+// What was learned about the old route's queue and loss no longer applies.
+void Bbr::accept_new_route(Instant now) {
+  queue_.reset_base(now);
+  inflight_hi_ = {};
+  random_loss_ = {};
 }
 
 void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
@@ -187,12 +192,8 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
                          now - *min_rtt_stamp_ >= kParams.probe_rtt_gap_min;
   const bool joins_probe = may_probe && may_have_hidden_queue();
   if ((is_expired || joins_probe) && in_flight > 0 && !is_app_limited_) enter_probe_rtt(now);
-  // While the queue overflows, other flows refill it during ProbeRTT, so a higher RTT is less
-  // likely to mean a longer route. After a jump, however, the apparent overflow may be the new
-  // route's random loss.
-  if (has_jumped) inflight_hi_ = {};
-  const bool keeps_base = inflight_hi_.is_set() && !queue_.is_base_stale(now);
-  if (is_expired && !keeps_base) queue_.reset_base(now);
+  // After a jump, what looked like an overflowing queue may be a longer route with random loss.
+  if (has_jumped) accept_new_route(now);
   min_rtt_ = latest_rtt_;
   min_rtt_stamp_ = now;
 }
@@ -295,8 +296,10 @@ bool Bbr::has_queue() const {
 
 bool Bbr::is_queue_full(Nanoseconds rtt) const {
   const Nanoseconds delay = rtt - queue_.base_rtt();
-  if (!queue_.exceeds_jitter(delay) || queue_.fill_level(rtt) <= kParams.full_queue_ratio)
-    return false;
+  if (queue_.fill_level(rtt) <= kParams.full_queue_ratio) return false;
+  // A small share yields few samples, between which the queue itself moves like jitter. Once the
+  // queue has overflowed, that must not hide it again.
+  if (!inflight_hi_.is_set() && !queue_.exceeds_jitter(delay)) return false;
   // A sender with a small share has less than a packet in the queue, and must go by the delay
   // alone. The eighth is the threshold of HyStart++ (RFC 9406).
   const bool is_delayed =

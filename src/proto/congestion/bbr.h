@@ -23,6 +23,7 @@ class Bbr final : public CongestionController {
       : min_rtt_(rtt), inherits_queue_(inherits_queue) {}
 
   std::uint8_t mark() const override;
+  void on_rtt_sample(Instant now, const recovery::RateSample& sample) override;
   void on_outcome(const recovery::PacketOutcome& outcome) override;
   void on_ack(Instant now, const recovery::RateSample& sample, std::size_t in_flight) override;
 
@@ -49,8 +50,8 @@ class Bbr final : public CongestionController {
   void update_ack_aggregation(Instant now, double acked);
   void check_full_bw_reached(Instant now, double loss);
   void update_min_rtt(Instant now, const recovery::RateSample& sample, double in_flight);
-  void update_queue_model(Instant now, const recovery::RateSample& sample);
   void update_inflight_hi(Instant now, const recovery::RateSample& sample, double in_flight);
+  void accept_new_route(Instant now);
   void update_state(Instant now, double in_flight);
   void finish_probe(Instant now);
   void update_cwnd(double acked);
@@ -85,6 +86,7 @@ class Bbr final : public CongestionController {
   std::optional<Instant> min_rtt_stamp_;
   bool inherits_queue_;  // until the first ProbeRTT
   Nanoseconds latest_rtt_{0};
+  Nanoseconds previous_rtt_{0};
   QueueModel queue_{min_rtt_};
   // How long the RTT has been too high for the window to sustain max_bw.
   Instant high_rtt_since_{};

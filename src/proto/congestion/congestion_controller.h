@@ -11,7 +11,9 @@ class CongestionController {
 
   // Returns a value that comes back in the next packet's outcome.
   virtual std::uint8_t mark() const = 0;
-  // Called for each acknowledged or lost packet, before on_ack() for the frame that revealed it.
+  // An ACK frame causes these calls in this order: one if it has an RTT sample, one for each packet
+  // that it shows to be acknowledged or lost, and one for the frame. A timer can reveal losses too.
+  virtual void on_rtt_sample(Instant now, const recovery::RateSample& sample) = 0;
   virtual void on_outcome(const recovery::PacketOutcome& outcome) = 0;
   virtual void on_ack(Instant now, const recovery::RateSample& sample, std::size_t in_flight) = 0;
 

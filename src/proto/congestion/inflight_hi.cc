@@ -49,6 +49,9 @@ void InflightHi::on_ack(Instant now, double acked) {
   const Nanoseconds elapsed = now - limit_->epoch_start;
   if (elapsed > kParams.inflight_hi_duration) return limit_.reset();
   const double t = to_seconds(elapsed) - limit_->k;
+  // Deviation: RFC 9438 section 4.3 adds 0.53 packets per round. A full queue drops about half as
+  // many of our paced packets as of TCP's bursts, so at that pace we would take more than our
+  // share.
   limit_->w_est += kParams.cubic_alpha * acked / limit_->bytes;
   limit_->bytes = std::max(limit_->w_est, limit_->w_max + kParams.cubic_c * t * t * t);
 }

@@ -44,10 +44,6 @@ bool RandomLossEstimator::is_clean() const {
   return with_room_.packets > kParams.clean_packets_min && rate_with_room() < kParams.loss_thresh;
 }
 
-void RandomLossEstimator::on_congestion_event() {
-  with_room_ = {std::max(kParams.beta * with_room_.packets, 1.), kParams.beta * with_room_.lost};
-}
-
 // The loss at any sending rate is an upper bound on the random loss.
 void RandomLossEstimator::check_overestimate() {
   const double expected = quiet_.packets * rate_.value_or(0);

@@ -42,10 +42,6 @@ class RandomLossEstimator {
   bool is_clean() const;
   // The mean RTT of those samples.
   Nanoseconds rtt_with_room() const { return rtt_with_room_; }
-  // A queue that stays full yields no new samples, so overflows that were once taken for random
-  // loss would never be forgotten. Each congestion event therefore reduces the weight of the old
-  // ones.
-  void on_congestion_event();
 
  private:
   void check_overestimate();

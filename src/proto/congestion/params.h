@@ -22,10 +22,11 @@ struct Params {
   double full_queue_ratio = 0.5;          // of the recent maximum delay; Ginnel: allows for noise
   double hidden_queue_ratio = 0.65;       // the same; Ginnel: more than the mean of jitter
   double jitter_gain = 1. / 16;           // RFC 3550 section 6.4.1
-  double jitter_margin = 6;  // Ginnel: the delay that jitter can explain, as a multiple
-  Nanoseconds base_rtt_filter_len = 60s;  // Ginnel: several ProbeRTTs
-  int steady_events = 5;                  // Ginnel: reductions that must have moved a queue
-  Nanoseconds steady_range_min = 500us;   // Ginnel: timer noise
+  double jitter_margin = 5;           // Ginnel: the delay that jitter can explain, as a multiple
+  Nanoseconds base_rtt_period = 30s;  // Ginnel: several ProbeRTTs
+  int steady_events = 5;              // Ginnel: reductions that must have moved a queue
+  double steady_inflight = 16 * kPacketBytes;  // Ginnel: a smaller window's reductions count less
+  Nanoseconds steady_range_min = 500us;        // Ginnel: timer noise
 
   // --- Startup and Drain
   double initial_cwnd = 32 * kPacketBytes;  // bytes; Chromium's QUIC
@@ -76,12 +77,12 @@ struct Params {
   double policed_gain = 0.9;       // BBRv3 ProbeBW_DOWN pacing gain
 
   // --- Queue overflow
-  double cubic_c = 0.4 * kPacketBytes;       // bytes per second cubed; RFC 9438 C
-  double cubic_alpha = 0.53 * kPacketBytes;  // bytes per round; RFC 9438 section 4.3
-  double drained_bdp = 0.9;         // Ginnel: below 1, because max_bw overestimates a share
-  double retained_bdp = 0.45;       // Ginnel: keeps about a fifth of a link against BBRv1
-  double random_loss_margin = 2;    // Ginnel: the random loss is only an estimate
-  double overflow_losses = 10;      // packets; Ginnel: more than most bursts of random loss
+  double cubic_c = 0.4 * kPacketBytes;      // bytes per second cubed; RFC 9438 C
+  double cubic_alpha = 0.3 * kPacketBytes;  // bytes per round; Ginnel: see inflight_hi.cc
+  double drained_bdp = 0.9;                 // Ginnel: below 1, because max_bw overestimates a share
+  double retained_bdp = 0.45;               // Ginnel: keeps about a fifth of a link against BBRv1
+  double random_loss_margin = 2;            // Ginnel: the random loss is only an estimate
+  double overflow_losses = 10;              // packets; Ginnel: more than most bursts of random loss
   double clean_prior = 20;          // packets; Ginnel: a few samples do not prove random loss
   double clean_packets_min = 100;   // Ginnel: enough to rule out heavy loss
   double hidden_queue_loss = 0.13;  // Ginnel: more is rarely random

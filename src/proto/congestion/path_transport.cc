@@ -71,6 +71,7 @@ Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes b
   waiting_since_ = now;
   if (sample.is_round_start) bytes_beyond_cwnd_ = 0;
   if (!sample.is_app_limited) saturated_at_ = now;
+  if (sample.rtt) controller_->on_rtt_sample(now, sample);
   count_outcomes();
   controller_->on_ack(now, sample, sent_packets_.bytes_in_flight());
   if (!next_send(now)) pacer_.on_blocked();

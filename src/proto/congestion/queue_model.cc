@@ -1,5 +1,6 @@
 #include "proto/congestion/queue_model.h"
 
+#include <algorithm>
 #include <cmath>
 #include <utility>
 
@@ -15,17 +16,29 @@ void QueueModel::add(Instant now, Nanoseconds rtt) {
     steady_rtt_ = mean_rtt_;
     steady_events_ = 0;
   }
-  if (!base_rtt_stamp_) base_rtt_stamp_ = now;
-  if (rtt < base_rtt_) reset_base(now);
+  update_base(now);
+}
+
+// One of many senders yields only a packet or two, which the others take up at once. A steady RTT
+// then says little about the route.
+void QueueModel::on_congestion_event(double inflight) {
+  steady_events_ += std::min(inflight / kParams.steady_inflight, 1.);
+}
+
+// As in LEDBAT (RFC 6817 section 2.4.2), an old base gives way to the minimum of a whole period.
+// A single sample could include the queue of other flows, which would then be hidden.
+void QueueModel::update_base(Instant now) {
+  if (!period_start_) period_start_ = now;
+  base_rtt_ = std::min(base_rtt_, latest_rtt_);
+  period_min_rtt_ = std::min(period_min_rtt_, latest_rtt_);
+  if (now - *period_start_ < kParams.base_rtt_period) return;
+  base_rtt_ = std::exchange(period_min_rtt_, latest_rtt_);
+  period_start_ = now;
 }
 
 void QueueModel::reset_base(Instant now) {
-  base_rtt_ = latest_rtt_;
-  base_rtt_stamp_ = now;
-}
-
-bool QueueModel::is_base_stale(Instant now) const {
-  return now - base_rtt_stamp_.value_or(now) > kParams.base_rtt_filter_len;
+  base_rtt_ = period_min_rtt_ = latest_rtt_;
+  period_start_ = now;
 }
 
 bool QueueModel::exceeds_jitter(Nanoseconds delay) const {

@@ -14,13 +14,13 @@ class QueueModel {
 
   void add(Instant now, Nanoseconds rtt);
   void on_round_start() { max_rtt_.advance(); }
-  void on_congestion_event() { ++steady_events_; }
+  // `inflight` is the sender's share of the path, in bytes.
+  void on_congestion_event(double inflight);
   // Takes the latest sample as the base RTT.
   void reset_base(Instant now);
 
   // The RTT without any queue. Unlike BBR's min_rtt, it does not follow the queue of other flows.
   Nanoseconds base_rtt() const { return base_rtt_; }
-  bool is_base_stale(Instant now) const;
   // Whether the RTT has not moved during the last several congestion events.
   bool is_steady() const { return steady_events_ > kParams.steady_events; }
   bool exceeds_jitter(Nanoseconds delay) const;
@@ -29,15 +29,18 @@ class QueueModel {
   double fill_level(Nanoseconds rtt) const;
 
  private:
+  void update_base(Instant now);
+
   Nanoseconds base_rtt_;
-  std::optional<Instant> base_rtt_stamp_;
+  std::optional<Instant> period_start_;
+  Nanoseconds period_min_rtt_ = Nanoseconds::max();
   Nanoseconds latest_rtt_{0};
   // In seconds.
   MaxFilter max_rtt_;
   double mean_rtt_ = 0;
   double jitter_ = 0;  // the mean difference between consecutive samples
   double steady_rtt_ = 0;
-  int steady_events_ = 0;  // congestion events while mean_rtt_ has stayed near steady_rtt_
+  double steady_events_ = 0;  // weighted, while mean_rtt_ has stayed near steady_rtt_
 };
 
 }  // namespace ginnel::congestion
