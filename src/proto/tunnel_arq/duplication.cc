@@ -8,7 +8,6 @@ namespace ginnel::tunnel_arq {
 
 std::uint8_t DuplicationPolicy::copies(Instant now, const congestion::PathStats& path) {
   const bool is_bursty =
-      path.loss >= kTunables.redundancy.loss_min &&
       path.loss_burst_length * (1 - path.loss) > kTunables.duplication.bursty_ratio;
   const bool is_congested =
       path.loss > kTunables.duplication.dense_loss_max ||
@@ -20,9 +19,14 @@ std::uint8_t DuplicationPolicy::copies(Instant now, const congestion::PathStats&
                    : kTunables.duplication.short_cooldown);
   guard_.update(now, path);
   if (guard_.suppresses_copies()) return 0;
-  if (!is_bursty || is_congested || now < dense_suspended_until_) return copies_for_loss(path.loss);
-  is_dense_ = now - path.saturated_at > kTunables.duplication.saturation_holdoff &&
-              path.loss_burst_length < kTunables.duplication.dense_burst_max;
+  const bool is_saturated = now - path.saturated_at <= kTunables.duplication.saturation_holdoff;
+  // Copies that are sent into a full queue displace other people's packets. On a path that we
+  // saturate, however, congestion control takes them out of our own transfer's share.
+  if (path.random_loss < kTunables.redundancy.loss_min)
+    return is_saturated && path.loss >= kTunables.redundancy.loss_min;
+  if (!is_bursty || is_congested || now < dense_suspended_until_)
+    return copies_for_loss(path.random_loss);
+  is_dense_ = !is_saturated && path.loss_burst_length < kTunables.duplication.dense_burst_max;
   return is_dense_ ? kTunables.duplication.dense_copies : kTunables.duplication.spaced_copies;
 }
 

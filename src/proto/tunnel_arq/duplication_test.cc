@@ -9,8 +9,12 @@ namespace ginnel::tunnel_arq {
 namespace {
 
 constexpr Instant kLater = Instant{} + 1h;
-constexpr congestion::PathStats kBurstyPath{
-    .rate = 1e6, .min_rtt = 100ms, .smoothed_rtt = 102ms, .loss = 0.02, .loss_burst_length = 3};
+constexpr congestion::PathStats kBurstyPath{.rate = 1e6,
+                                            .min_rtt = 100ms,
+                                            .smoothed_rtt = 102ms,
+                                            .loss = 0.02,
+                                            .random_loss = 0.02,
+                                            .loss_burst_length = 3};
 
 std::vector<std::int64_t> send_times_ms(DuplicateSchedule copies) {
   std::vector<std::int64_t> out;
@@ -34,12 +38,21 @@ TEST(DuplicationPolicy, DenseOnlyForBurstyLossOnUncongestedPath) {
   };
   EXPECT_EQ(with([](auto&) {}), kTunables.duplication.dense_copies);
   EXPECT_EQ(with([](auto& path) { path.loss_burst_length = 1.05; }), 2);
-  EXPECT_EQ(with([](auto& path) { path.loss = 0.001; }), 0);
-  EXPECT_EQ(with([](auto& path) { path.loss = 0.2; }), kTunables.duplication.spaced_copies);
+  EXPECT_EQ(with([](auto& path) { path.loss = path.random_loss = 0.001; }), 0);
+  EXPECT_EQ(with([](auto& path) { path.loss = path.random_loss = 0.2; }),
+            kTunables.duplication.spaced_copies);
   EXPECT_EQ(with([](auto& path) { path.loss_burst_length = 16; }),
             kTunables.duplication.spaced_copies);
   EXPECT_EQ(with([](auto& path) { path.saturated_at = kLater; }),
             kTunables.duplication.spaced_copies);
+}
+
+TEST(DuplicationPolicy, SendsCopyIntoFullQueueOnlyAtExpenseOfOwnTransfer) {
+  congestion::PathStats path = kBurstyPath;
+  path.random_loss = 0;
+  EXPECT_EQ(DuplicationPolicy().copies(kLater, path), 0);
+  path.saturated_at = kLater;
+  EXPECT_EQ(DuplicationPolicy().copies(kLater, path), 1);
 }
 
 TEST(DuplicationPolicy, RepeatedCongestionExtendsCooldown) {
