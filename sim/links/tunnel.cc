@@ -57,12 +57,13 @@ void TunnelEnd::run() {
 void TunnelEnd::send_packets(Instant now) {
   while (path.may_send_unpaced()) {
     const recovery::PacketNumber number = path.next_number();
-    if (const std::size_t size = sender.write_real_time(now, number, buffer_); size > 0) {
+    const bool sends_urgent = sender.is_urgent(now) && path.may_send_urgent(now);
+    if (const std::size_t size = sends_urgent ? 0 : sender.write_real_time(now, number, buffer_)) {
       path.on_packet_sent(now, tunnel_arq::Sender::kRealTimeCharge, !sender.has_packet(now));
       transmit(size, false);
       continue;
     }
-    if (!(sender.is_urgent(now) ? path.may_send_urgent(now) : path.may_send(now))) break;
+    if (!sends_urgent && !path.may_send(now)) break;
     const std::size_t size = sender.write(now, number, buffer_);
     if (size == 0) break;
     path.on_packet_sent(now, wire_size(size), !sender.has_packet(now));

@@ -59,7 +59,7 @@ Result<Receiver::Received, Drop> Receiver::receive(Instant now, const Frame& fra
     return Received{.number = frame.number};
   }
   const auto received = handle_data(now, frame);
-  if (received && frame.order == Ordering::kLongWait) feed_decoder(now, frame);
+  if (received && frame.order != Ordering::kUnordered) feed_decoder(now, frame);
   return received;
 }
 
@@ -252,7 +252,9 @@ void Receiver::drain_decoder(Instant now, std::uint16_t id, FecDecoder& decoder)
     const std::uint32_t ahead = distance(flow.next_seq, source->seq);
     if (!flow.is_known || ahead >= kAheadMax) continue;
     if (is_buffered(id, source->seq)) continue;
-    const Frame frame{0, id, 0, Ordering::kLongWait, source->seq, source->packet};
+    // FEC protects only the packet, so its ordering is derived as the sender did.
+    const Ordering order = InnerPacket::parse(source->packet).value_or(InnerPacket()).order;
+    const Frame frame{0, id, 0, order, source->seq, source->packet};
     if (!buffer_packet(now, frame, false)) return;
     feedback_.push(Feedback{id, false, source->seq}.bits());
     ++stats_.recovered;

@@ -53,10 +53,10 @@ void Sender::shrink_to(std::size_t capacity) {
   set_path(path_);
 }
 
-// Tolerates extra queueing for TCP on a lossy path, because TCP stalls for one RTT per
+// Tolerates extra queueing for an ordered flow on a lossy path, because it stalls for one RTT per
 // retransmission, or two if the retransmission is lost as well.
 CoDel::Params Sender::codel_params(Ordering order) const {
-  const bool waits = order == Ordering::kLongWait && path_.loss >= kTunables.redundancy.loss_min;
+  const bool waits = order != Ordering::kUnordered && path_.loss >= kTunables.redundancy.loss_min;
   return {path_.rtt, waits ? path_.rtt * 3 / 2 : 0ns};
 }
 
@@ -87,7 +87,7 @@ std::size_t Sender::write(Instant now, recovery::PacketNumber number, Bytes out)
 
 std::size_t Sender::write_real_time(Instant now, recovery::PacketNumber number, Bytes out) {
   // The first packets of a burst are sparse, and must not be overtaken.
-  if (real_time_.empty() || !urgent_.empty()) return 0;
+  if (real_time_.empty() || flows_[store_.meta(real_time_.front()).flow].urgent > 0) return 0;
   const std::size_t size = transmit(now, number, real_time_.front(), out);
   if (size == 0) return 0;
   store_.meta(pop_real_time()).is_unpaced = true;
@@ -173,8 +173,10 @@ bool Sender::apply_aqm(Instant now, Slot slot) {
   const CoDel::Params params = codel_params(meta.order);
   // Drop stale packets of non-TCP flows outright, since such flows may not respond to congestion.
   if (meta.order != Ordering::kLongWait && has_more &&
-      now - meta.enqueued_at > params.max_sojourn())
+      now - meta.enqueued_at > params.max_sojourn()) {
+    flows_[meta.flow].download.on_overflow(now);
     return true;
+  }
   // Drop the backlog left by a large bandwidth decrease, which would otherwise inflate TCP's RTT
   // estimate and its backoff.
   const bool is_far_behind =
@@ -214,7 +216,7 @@ std::size_t Sender::transmit(Instant now, recovery::PacketNumber number, Slot sl
   const Frame frame{
       static_cast<std::uint32_t>(number), meta.flow, incarnation_, meta.order, meta.seq, packet};
   const std::size_t size = frame.write(out);
-  if (is_first && meta.order == Ordering::kLongWait && !redundancy_.is_disabled() &&
+  if (is_first && meta.order != Ordering::kUnordered && !redundancy_.is_disabled() &&
       needs_fec(meta.flow))
     fec_.add(now, frame, slot, !meta.is_sparse);
   if (slot_by_number_.empty()) slot_by_number_.assign(kNumbers, kNoSlot);

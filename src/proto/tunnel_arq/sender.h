@@ -2,7 +2,7 @@
 //
 //   Sender sender;
 //   if (!sender.push(now, packet)) ... dropped: not IP, too large, or the queue is full ...
-//   ... before each of the following packets, drain write_real_time() ...
+//   ... before each of the following packets that is not urgent, drain write_real_time() ...
 //   while (path.may_send(now) || (sender.is_urgent(now) && path.may_send_urgent(now))) {
 //     const auto number = path.next_number();
 //     const std::size_t size = sender.write(now, number, out);
@@ -25,12 +25,14 @@
 // queued or in-flight packets.
 #pragma once
 #include <array>
+#include <bitset>
 #include <optional>
 
 #include "base/instant.h"
 #include "proto/recovery/sent_packet_tracker.h"
 #include "proto/recovery/tunables.h"
 #include "proto/tunnel_arq/codel.h"
+#include "proto/tunnel_arq/download_detector.h"
 #include "proto/tunnel_arq/duplication.h"
 #include "proto/tunnel_arq/fec_scheduler.h"
 #include "proto/tunnel_arq/flow_queues.h"
@@ -96,7 +98,7 @@ class Sender {
   // Writes the next frame (frame.h) and returns its size. Returns 0 if there is none, or if it does
   // not fit, in which case it stays queued.
   std::size_t write(Instant now, recovery::PacketNumber number, Bytes out);
-  // The same for real-time packets. Call it first, whenever the path permits unpaced packets, and
+  // The same for real-time packets. Call it first, unless the path permits an urgent packet, and
   // report kRealTimeCharge to the path instead of the size.
   std::size_t write_real_time(Instant now, recovery::PacketNumber number, Bytes out);
   // Retransmits the latest in-flight packet as a PTO probe, at most twice per packet. Returns 0 if
@@ -152,6 +154,7 @@ class Sender {
     Slot held_ack = kNoSlot;      // pure ACK that a later one may supersede
     std::uint16_t real_time = 0;  // packets in real_time_
     TransportDetector transport;
+    DownloadDetector download;
     Instant acked_at{};  // when the last pure ACK was sent
   };
   struct ScheduledPacket {
@@ -164,6 +167,7 @@ class Sender {
 
   bool hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner);
   void release_acks(Instant now);
+  bool is_download(Instant now, Flow& flow, const InnerPacket& inner) const;
   void demote_lasting_backlog(Instant now);
   Slot pop_real_time();
   bool update_flow_rate(Instant now, Flow& flow, std::size_t bytes) const;
@@ -197,6 +201,7 @@ class Sender {
   std::size_t sparse_debt_ = 0;  // sparse bytes not yet offset by bulk bytes
   Fifo<Slot> real_time_;
   OverloadDetector overload_;
+  std::bitset<Frame::kFlows> floods_;  // real-time flows that stay in queues_ until they are empty
   Fifo<ScheduledPacket> held_acks_;
   Fifo<Slot> retransmit_;  // lost bulk packets
   FecScheduler fec_;

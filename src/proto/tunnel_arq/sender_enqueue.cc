@@ -16,6 +16,8 @@ constexpr std::size_t kUrgentMax = 32;
 // backlog that is older or larger than this is more than a key frame.
 constexpr Nanoseconds kBurstTimeMax = 250ms;
 constexpr std::size_t kBurstPacketsMax = 1024;
+// About the lowest loss rate that the path can measure.
+constexpr double kDownloadLossMin = 0.0005;
 
 }  // namespace
 
@@ -28,14 +30,19 @@ bool Sender::push(Instant now, ConstBytes packet) {
   Flow& flow = flows_[id];
   const bool is_low_rate = update_flow_rate(now, flow, packet.size());
   const bool is_datagram = inner->order == Ordering::kShortWait;
-  const bool is_real_time = is_datagram && !flow.transport.update(*inner);
-  // A packet must not overtake those of its flow that wait in a queue of lower priority.
   const bool has_backlog = queues_.bytes(id) > 0;
+  if (is_low_rate) flow.download.restart(now);
+  flow.download.on_packet(now, has_backlog);
+  const bool is_real_time = is_datagram && !is_download(now, flow, *inner);
+  if (overload_.take_retry(now)) floods_.reset();
+  if (!has_backlog) floods_.reset(id);
+  // A sparse packet must not overtake those of its flow that wait in a queue of lower priority.
   const bool sparse = is_low_rate && !has_backlog && flow.real_time == 0;
   const bool fits = sparse || (can_enqueue(id, inner->order, packet.size()) &&
                                (!is_low_rate || low_rate_queued_ < kLowRateQueuedMax));
   const Slot slot = fits ? store_.add(packet) : kNoSlot;
   if (slot == kNoSlot) {
+    flow.download.on_overflow(now);
     ++stats_.dropped;
     return false;
   }
@@ -49,16 +56,24 @@ bool Sender::push(Instant now, ConstBytes packet) {
   if (sparse && urgent_.size() < kUrgentMax) {
     flow.urgent += !meta.is_pure_ack;
     urgent_.push(slot);
-  } else if (is_real_time && !sparse && !has_backlog) {
+  } else if (is_real_time && !sparse && !floods_[id]) {
     ++flow.real_time;
     real_time_.push(slot);
     demote_lasting_backlog(now);
   } else {
     meta.is_low_rate = is_low_rate;
     low_rate_queued_ += is_low_rate;
+    floods_[id] = is_real_time;  // a flood of sparse flows gets here too
     queues_.push(id, {slot, static_cast<std::uint32_t>(packet.size())}, !is_datagram);
   }
   return true;
+}
+
+// On a lossy path, a download that is not repaired in order slows down too much to build a backlog.
+// A reliable transport therefore gets the benefit of the doubt there, and FEC shortens its waits.
+bool Sender::is_download(Instant now, Flow& flow, const InnerPacket& inner) const {
+  const bool is_lossy = path_.random_loss >= kDownloadLossMin;
+  return flow.transport.update(inner) && (is_lossy || flow.download.is_download(now));
 }
 
 // If real-time flows send more than the path carries, their packets move to the per-flow queues. A
@@ -70,7 +85,9 @@ void Sender::demote_lasting_backlog(Instant now) {
   while (!real_time_.empty()) {
     const Slot slot = pop_real_time();
     const auto bytes = static_cast<std::uint32_t>(store_.packet(slot).size());
-    queues_.push(store_.meta(slot).flow, {slot, bytes}, /*is_tcp=*/false);
+    const std::uint16_t id = store_.meta(slot).flow;
+    floods_.set(id);
+    queues_.push(id, {slot, bytes}, /*is_tcp=*/false);
   }
 }
 

@@ -23,7 +23,7 @@ struct SenderHarness {
 
   // Returns the next frame, or an empty one.
   Frame write(Instant now = kBegin) {
-    std::size_t size = sender.write_real_time(now, next, buffer);
+    std::size_t size = sender.is_urgent(now) ? 0 : sender.write_real_time(now, next, buffer);
     was_unpaced = size > 0;
     if (size == 0) size = sender.write(now, next, buffer);
     ++next;
@@ -154,6 +154,71 @@ TEST(ArqSender, PacesRealTimeFlowOnlyDuringLastingOverload) {
   EXPECT_FALSE(is_paced_after(1s, false));
   EXPECT_TRUE(is_paced_after(1500ms, true));
   EXPECT_FALSE(is_paced_after(3s, false));
+}
+
+// A UDP flow of 200 packets per second. The path permits any number of unpaced packets.
+struct UdpFlow {
+  explicit UdpFlow(std::uint16_t source_port = 9) : port(source_port) {}
+
+  std::uint16_t port;
+  SenderHarness harness;
+  Instant now = kBegin;
+
+  struct Conditions {
+    int paced_per_second = 200;
+    bool loses_half = false;  // of the unpaced packets
+  };
+  // Returns whether the flow's last packet was unpaced.
+  bool run(Nanoseconds time, Conditions conditions) {
+    bool is_unpaced = false;
+    for (int i = 0; i < time / 5ms; ++i, now = now + 5ms) {
+      (void)harness.sender.push(now, udp(port, 1, 1200));
+      is_unpaced = false;
+      while (harness.sender.write_real_time(now, harness.next, harness.buffer) > 0) {
+        is_unpaced = true;
+        harness.sender.handle_outcome(now, {harness.next++, conditions.loses_half && i % 2 == 0});
+      }
+      if (i % (200 / conditions.paced_per_second) != 0) continue;
+      if (harness.sender.write(now, harness.next, harness.buffer) > 0)
+        harness.sender.handle_outcome(now, {.number = harness.next++});
+    }
+    return is_unpaced;
+  }
+};
+
+TEST(ArqSender, StopsPacingTunnelThatIsNoDownload) {
+  for (const int paced_per_second : {200, 100}) {  // no backlog, or one that overflows
+    UdpFlow flow(kVxlanPort);
+    flow.harness.sender.set_path({.rate = 1200. * paced_per_second, .rtt = 40ms});
+    EXPECT_FALSE(flow.run(1s, {paced_per_second}));
+    EXPECT_TRUE(flow.run(9s, {paced_per_second})) << paced_per_second;
+  }
+}
+
+TEST(ArqSender, KeepsPacingTunnelWithLastingBacklog) {
+  UdpFlow flow(kVxlanPort);
+  flow.harness.sender.set_path({.rate = 240e3, .rtt = 40ms});
+  for (int i = 0; i < 10; ++i)
+    ASSERT_TRUE(flow.harness.sender.push(kBegin, udp(kVxlanPort, 1, 1200)));
+  EXPECT_FALSE(flow.run(60s, {}));
+}
+
+TEST(ArqSender, ProtectsTunnelWithFecOnLossyPath) {
+  UdpFlow flow(kVxlanPort);
+  flow.harness.sender.set_path({.rate = 1e6, .rtt = 40ms, .loss = 0.01});
+  EXPECT_FALSE(flow.run(60s, {}));
+  EXPECT_GT(flow.harness.sender.stats().fec_packets, 0u);
+}
+
+TEST(ArqSender, PacesBackloggedRealTimeFlowOnlyIfBriefOverloadRecurs) {
+  constexpr UdpFlow::Conditions kOverload{.paced_per_second = 50, .loses_half = true};
+  constexpr UdpFlow::Conditions kSmallShare{.paced_per_second = 50};
+  UdpFlow flow;
+  flow.harness.sender.set_path({.rate = 60e3, .rtt = 40ms});
+  EXPECT_FALSE(flow.run(2s, kOverload));
+  EXPECT_TRUE(flow.run(4s, kSmallShare));
+  EXPECT_FALSE(flow.run(2s, kOverload));
+  EXPECT_FALSE(flow.run(60s, kSmallShare));
 }
 
 TEST(ArqSender, DuplicatesSparsePacketOnLossyPath) {
