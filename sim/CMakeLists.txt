@@ -111,7 +111,7 @@ add_executable(ginnel-sim-scorecard compare/ginnel_sim_scorecard.cc compare/upli
   compare/uplink_scenario.cc)
 target_link_libraries(ginnel-sim-scorecard PRIVATE ginnel_sim_links)
 ginnel_compile_as(hot ginnel-sim-scorecard)
-foreach(name camera game housemate eight-uploads lossy-quic flood)
+foreach(name camera game quic-camera housemate eight-uploads crowded lossy-quic bloated-quic flood)
   add_test(NAME scorecard_${name} COMMAND ginnel-sim-scorecard --transport --named=${name})
   set_tests_properties(scorecard_${name} PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()

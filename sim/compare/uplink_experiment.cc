@@ -204,9 +204,10 @@ class UplinkExperiment {
   ByteVector as_quic(std::uint16_t port, ConstBytes tcp) {
     ByteVector out = links::make_ip_packet(kUdp, port, false, kUdpHeaders + tcp.size(), 0);
     std::ranges::copy(tcp, out.begin() + kUdpHeaders);
-    out[kUdpHeaders] = static_cast<std::byte>(0x40 + host_rng_.below(32));
+    out[kUdpHeaders] = quic_short_header();
     return out;
   }
+  std::byte quic_short_header() { return static_cast<std::byte>(0x40 + host_rng_.below(32)); }
 
   void send_frame(const Stream& stream, std::uint16_t port, std::int64_t index) {
     const bool is_key =
@@ -218,9 +219,11 @@ class UplinkExperiment {
     const Nanoseconds on_idle_link =
         scenario_.rtt / 2 + scenario_.jitter + 1us * std::lround(bytes * 8 / scenario_.mbits);
     const std::size_t size = kUdpHeaders + kTagBytes + static_cast<std::size_t>(bytes / needed);
-    for (int i = 0; i < packets; ++i)
-      send(port, links::make_ip_packet(kUdp, port, false, size, frames_.size()),
-           Direction::kForward);
+    for (int i = 0; i < packets; ++i) {
+      ByteVector packet = links::make_ip_packet(kUdp, port, false, size, frames_.size());
+      if (stream.is_in_quic) packet[kUdpHeaders] = quic_short_header();
+      send(port, std::move(packet), Direction::kForward);
+    }
     frames_.push_back({scheduler_.now() + on_idle_link + stream.slack, needed, nullptr, is_key});
     if (is_scoring()) {
       frames_.back().counts = &frames_by_kind_[stream.name];
@@ -231,7 +234,7 @@ class UplinkExperiment {
   }
   void receive_frame(ConstBytes packet) {
     counts_.payload += packet.size() - kUdpHeaders;
-    Frame& frame = frames_[static_cast<std::size_t>(Reader(packet.subspan(kUdpHeaders)).u64be())];
+    Frame& frame = frames_[Reader(packet.subspan(kUdpHeaders + kTagBytes / 2)).u32be()];
     if (--frame.missing_packets == 0 && frame.counts)
       frame.counts->on_time += scheduler_.now() <= frame.deadline;
   }

@@ -28,6 +28,11 @@ Stream game(double mbits) {
           .slack = 25ms};
 }
 
+Stream in_quic(Stream stream) {
+  stream.is_in_quic = true;
+  return stream;
+}
+
 enum class Mix { kBulk, kMedia, kMediaAndBulk, kMediaAndPages, kCount };
 
 }  // namespace
@@ -65,6 +70,16 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
       // Each direction takes 30 ms, give or take 8.
       {.name = "camera", .rtt = 44ms, .queue = 150ms, .jitter = 16ms, .streams = {camera(2)}},
       {.name = "game", .mbits = 50, .rtt = 40ms, .loss = 0.005, .streams = {game(9)}},
+      {.name = "quic-camera",
+       .rtt = 44ms,
+       .queue = 150ms,
+       .jitter = 16ms,
+       .streams = {in_quic(camera(2))}},
+      {.name = "quic-camera-shared",
+       .queue = 150ms,
+       .streams = {in_quic(camera(3))},
+       .has_bystander = true},
+      {.name = "quic-game", .mbits = 50, .rtt = 40ms, .loss = 0.005, .streams = {in_quic(game(9))}},
       {.name = "housemate", .peers = 3, .transfers = std::vector(3, kTcp), .has_bystander = true},
       {.name = "eight-uploads",
        .peers = 8,
@@ -77,11 +92,25 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
        .transfers = std::vector(8, kTcp),
        .queue_loss_max = 0.05,
        .goodput_ratio_min = 0.9},
+      // Each transfer's share is about three packets, so the queue never drains by itself.
+      {.name = "crowded",
+       .mbits = 4,
+       .rtt = 40ms,
+       .queue = 60ms,
+       .jitter = 5ms,
+       .peers = 8,
+       .transfers = std::vector(8, kTcp),
+       .queue_loss_max = 0.12},
       {.name = "lossy-quic",
        .rtt = 100ms,
        .loss = 0.02,
        .transfers = {kQuic},
        .goodput_ratio_min = 2.35},
+      {.name = "bloated-quic",
+       .queue = 300ms,
+       .transfers = {kQuic},
+       .streams = {kVoice},
+       .late_max = 0.01},
       {.name = "flood",
        .mbits = 4,
        .streams = {camera(0.5), kVoice},

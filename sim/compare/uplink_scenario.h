@@ -19,6 +19,7 @@ struct Stream {
   double key_frame_bytes = 0;  // every two seconds; 0 for none
   double parity = 0;           // the application's own FEC packets per data packet
   Nanoseconds slack{};         // a frame is late if it takes this much longer than on an idle link
+  bool is_in_quic = false;     // sent as QUIC datagrams, which look like a download
 };
 
 enum class Transfer { kTcp, kQuic, kPages };
