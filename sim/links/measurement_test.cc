@@ -132,28 +132,21 @@ class Measuring : public ::testing::TestWithParam<int>, Workload {
     action();
     scheduler_.schedule(scheduler_.now() + interval, [=, this] { every(interval, action); });
   }
-  void send_ip(MachineId from, MachineId to, ByteVector packet) {
-    constexpr std::size_t kSourceOffset = 12;
-    Writer(Bytes(packet).subspan(kSourceOffset))
-        .put(network_.overlay(from)->wire())
-        .put(network_.overlay(to)->wire());
-    network_.send_packet(from, packet);
-  }
   // A peer echoes these.
   void send_udp(MachineId from, MachineId to, std::size_t ip_bytes) {
-    send_ip(from, to,
-            dataplane::testing::make_packet({.tcp = false,
-                                             .source = Address::v4(0),
-                                             .destination = Address::v4(0),
-                                             .payload = ip_bytes - 28}));
+    network_.send_ip(from, to,
+                     dataplane::testing::make_packet({.tcp = false,
+                                                      .source = Address::v4(0),
+                                                      .destination = Address::v4(0),
+                                                      .payload = ip_bytes - 28}));
   }
   // A transfer's port is its position in transfers_, plus one.
   TcpFlow& transfer(MachineId from, MachineId to) {
     const auto port = static_cast<std::uint16_t>(transfers_.size() + 1);
     TcpFlow& flow = transfers_.emplace_back(
         scheduler_, TcpFlow::Config{port, 1200},
-        [=, this](ConstBytes packet) { send_ip(from, to, to_vector(packet)); },
-        [=, this](ConstBytes packet) { send_ip(to, from, to_vector(packet)); });
+        [=, this](ConstBytes packet) { network_.send_ip(from, to, to_vector(packet)); },
+        [=, this](ConstBytes packet) { network_.send_ip(to, from, to_vector(packet)); });
     flow.start();
     return flow;
   }

@@ -74,18 +74,11 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
   }
 
   // --- traffic from alice to bob
-  void send_ip(MachineId from, MachineId to, ByteVector packet) {
-    constexpr std::size_t kSourceOffset = 12;
-    Writer(Bytes(packet).subspan(kSourceOffset))
-        .put(network_.overlay(from)->wire())
-        .put(network_.overlay(to)->wire());
-    network_.send_packet(from, packet);
-  }
   void start_tcp() {
     tcp_.emplace(
         scheduler_, TcpFlow::Config{.segment_bytes = 1100},
-        [this](ConstBytes packet) { send_ip(alice_, bob_, to_vector(packet)); },
-        [this](ConstBytes packet) { send_ip(bob_, alice_, to_vector(packet)); });
+        [this](ConstBytes packet) { network_.send_ip(alice_, bob_, to_vector(packet)); },
+        [this](ConstBytes packet) { network_.send_ip(bob_, alice_, to_vector(packet)); });
     tcp_->start();
   }
   void start_transfer(const LinkConfig& direct) {
@@ -106,7 +99,8 @@ class Triangle : public ::testing::TestWithParam<int>, Workload {
       EXPECT_TRUE(network_.send(alice_, bob_, "chat", bytes_of(std::to_string(sent_++))));
     }
     for (int i = 0; i < 100; ++i) {
-      if (udp_per_step_ > 0 && i % (100 / udp_per_step_) == 0) send_ip(alice_, bob_, datagram_);
+      if (udp_per_step_ > 0 && i % (100 / udp_per_step_) == 0)
+        network_.send_ip(alice_, bob_, datagram_);
       world_.run_for(1ms);
       scheduler_.run_until(scheduler_.now() + 1ms);
     }
@@ -412,7 +406,7 @@ TEST_P(TriangleTrials, IntermittentTrafficDoesNotResetBackoffOfFreshPorts) {
   start(kBlocked);
   count_sockets();
   for (int i = 0; i < 60; ++i) {
-    send_ip(alice_, bob_, datagram_);
+    network_.send_ip(alice_, bob_, datagram_);
     world_.run_for(15s);
   }
   EXPECT_GT(opened_, 0);
@@ -509,7 +503,7 @@ TEST_P(Triangle, PeerRelayIsLeftAsSoonAsTheSessionWithItTakesADetour) {
   network_.node(alice_)->change_settings({.prefer = path::Preference::kFastest});
   for (int ms = 0; ms < 60'000 && session(alice_, vps_).is_direct(); ++ms) {
     ASSERT_EQ(path_from(alice_).via, "vps");
-    if (ms % 50 == 0) send_ip(alice_, ms % 100 == 0 ? bob_ : vps_, datagram_);
+    if (ms % 50 == 0) network_.send_ip(alice_, ms % 100 == 0 ? bob_ : vps_, datagram_);
     world_.run_for(1ms);
   }
   ASSERT_TRUE(session(alice_, vps_).has_detour());

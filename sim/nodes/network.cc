@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/writer.h"
 #include "node/identity/bootstrap.h"
 
 namespace ginnel::sim {
@@ -168,6 +169,14 @@ bool Network::send_packet(MachineId from, ConstBytes packet) {
   host(from).send_packet(world_.now(), packet);
   world_.poke(from);
   return true;
+}
+
+void Network::send_ip(MachineId from, MachineId to, ByteVector packet) {
+  constexpr std::size_t kSourceOffset = 12;
+  Writer(Bytes(packet).subspan(kSourceOffset))
+      .put(overlay(from).value().wire())
+      .put(overlay(to).value().wire());
+  send_packet(from, packet);
 }
 
 std::optional<Address> Network::overlay(MachineId machine, bool v6) {

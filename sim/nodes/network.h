@@ -83,6 +83,8 @@ class Network {
   // Fails with the node's error, or kClosed if it is not running.
   void reply(MachineId at, const node::IncomingRecord& request, ConstBytes bytes);
   bool send_packet(MachineId from, ConstBytes packet);
+  // Sends an IPv4 packet with the two nodes' overlay addresses in place of its own.
+  void send_ip(MachineId from, MachineId to, ByteVector packet);
   // Returns the overlay address, or nullopt if not enrolled.
   std::optional<Address> overlay(MachineId machine, bool v6 = false);
 
