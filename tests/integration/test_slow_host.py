@@ -35,7 +35,7 @@ class SlowNft:
 
     def __init__(self, lab, node):
         real, script = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "slow-nft"
-        self.waiting, self.released = lab.dir / "nft-waits", lab.dir / "nft-released"
+        self.real, self.waiting, self.released = real, lab.dir / "nft-waits", lab.dir / "nft-released"
         script.write_text(f"#!/bin/sh\n: > {self.waiting}\n"
                           f"while [ -e {self.waiting} -a ! -e {self.released} ]; do sleep 0.05; done\n"
                           f'exec {real} "$@"\n')
@@ -57,6 +57,10 @@ class SlowNft:
 
     def release(self):
         self.released.touch()
+
+    def fail(self):
+        shutil.copy("/bin/false", self.real)
+        self.release()
 
 
 def start(lab, node, *arguments):
@@ -129,6 +133,20 @@ def test_removal_of_a_route_reports_that_nft_has_failed(lab):
     in_mounts_of(lab.hub.process, "mount --bind /bin/false /usr/sbin/nft")
     with pytest.raises(NodeFailed, match="the firewall may still allow it"):
         lab.hub.cli("route", "rm", OFFICE[0])
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_failed_route_change_is_undone_unless_the_file_was_edited(lab, is_edited):
+    hub, other = lab.hub, "10.99.0.0/24"
+    nft = SlowNft(lab, hub)
+    add = start(lab, hub, "route", "add", OFFICE[0])
+    nft.wait()
+    if is_edited:
+        hub.cli("config", "set", "routes.advertise", other)
+    nft.fail()
+    assert add.wait() != 0
+    advertised = hub.cli("config", "get", "routes.advertise")
+    assert OFFICE[0] not in advertised and (other in advertised) == is_edited
 
 
 def test_kill_switch_that_is_turned_on_just_before_a_stop(lab):

@@ -349,8 +349,9 @@ void RouteApi::start_change() {
   if (!done) return finish_change(Fail(done.error()));
   const bool changed = after.advertise != before.advertise || after.accept != before.accept ||
                        after.refuse != before.refuse;
-  store(after, [=, this](const EditResult& stored) {
-    if (!stored) return finish_change(Fail(stored.error()));
+  const auto rewrite = plan_rewrite(after);
+  if (!rewrite) return finish_change(Fail(rewrite.error()));
+  apply(*rewrite, [=, this] {
     // The route is withdrawn, but the old firewall would still forward for a peer that ignores
     // that.
     const bool has_withdrawn = edit == Edit::kRemove && after.advertise != before.advertise;
@@ -362,43 +363,56 @@ void RouteApi::start_change() {
     if (!manager || edit == Edit::kRemove) return finish_change(changed);
     const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
     if (!failure) return finish_change(changed);
-    store(before, [this, failure](const EditResult&) { finish_change(Fail(*failure)); });
+    roll_back(*rewrite, *failure);
   });
 }
 
-void RouteApi::store(const Routes& routes, const Done& done) {
+Result<RouteApi::Rewrite, Error> RouteApi::plan_rewrite(const Routes& routes) const {
   const std::filesystem::path& path = daemon_.config_path();
   auto text = runtime::read_config_text(path);
   // An ephemeral node can run without the file.
   std::error_code error;
   if (daemon_.store().is_discarding() && !std::filesystem::exists(path, error) && !error)
     text = std::string();
-  if (!text) return done(Fail(text.error()));
+  if (!text) return Fail(text.error());
   auto edited = config::set_key(*text, "routes.advertise", list_literal(routes.advertise));
   if (edited) edited = config::set_key(*edited, "routes.accept", list_literal(routes.accept));
   if (edited && routes.refuse != daemon_.config().routes.refuse)
     edited = config::set_key(*edited, "routes.refuse", list_literal(routes.refuse));
   if (!edited) {
-    return done(Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
-                           "edit [routes] manually, then run `ginnel config reload`"}));
+    return Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
+                      "edit [routes] manually, then run `ginnel config reload`"});
   }
-  write_config(*edited, [this, done, original = *text](const EditResult& written) {
-    if (!written) return done(written);
-    const auto loaded = daemon_.reload();
-    if (loaded) return daemon_.after_network_updates([done] { done({}); });
-    write_config(original,
-                 [done, failure = loaded.error()](const EditResult&) { done(Fail(failure)); });
+  return Rewrite{*std::move(text), *std::move(edited)};
+}
+
+// Ends the change if the file cannot be written or loaded.
+void RouteApi::apply(const Rewrite& rewrite, const std::function<void()>& on_applied) {
+  write_config(rewrite, [=, this](const EditResult& written) {
+    if (!written) return finish_change(Fail(written.error()));
+    if (const auto loaded = daemon_.reload(); !loaded) return roll_back(rewrite, loaded.error());
+    daemon_.after_network_updates(on_applied);
   });
 }
 
-void RouteApi::write_config(std::string text, Done done) {
-  const std::filesystem::path path = daemon_.config_path();
-  const auto read = [path] { return runtime::read_config_text(path).value_or(std::string()); };
-  const auto write = [path, read, before = read(), text = std::move(text)]() -> EditResult {
-    // The job may have waited behind a slow commit.
-    if (read() != before)
+void RouteApi::roll_back(const Rewrite& rewrite, Error failure) {
+  write_config({rewrite.after, rewrite.before}, [this, failure](const EditResult& written) mutable {
+    if (written) {
+      (void)daemon_.reload();
+    } else {
+      failure.text += "; cannot undo the change: " + written.error().text;
+    }
+    daemon_.after_network_updates([this, failure] { finish_change(Fail(failure)); });
+  });
+}
+
+void RouteApi::write_config(Rewrite rewrite, Done done) {
+  const auto write = [path = daemon_.config_path(), rewrite = std::move(rewrite)]() -> EditResult {
+    // The change may have waited for the disk or for nft, and the user may have edited the file
+    // since it was read. That edit must not be lost.
+    if (runtime::read_config_text(path).value_or(std::string()) != rewrite.before)
       return Fail(Error{Errc::kConflict, path.string() + " was edited meanwhile", "try again"});
-    return runtime::write_config_text(path, text);
+    return runtime::write_config_text(path, rewrite.after);
   };
   daemon_.engine().disk().run(write, std::move(done));
 }

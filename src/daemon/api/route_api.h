@@ -44,6 +44,10 @@ class RouteApi {
     doc::RouteChange request;
     local_api::Responder responder;
   };
+  // The text of ginnel.toml.
+  struct Rewrite {
+    std::string before, after;
+  };
 
   doc::RouteList listing() const;
   void respond(const Result<bool, Error>& changed, const local_api::Responder& responder) const;
@@ -55,8 +59,11 @@ class RouteApi {
   void start_change();
   // `changed` is true if the configured routes changed.
   void finish_change(const Result<bool, Error>& changed);
-  void store(const Routes& routes, const Done& done);
-  void write_config(std::string text, Done done);
+  Result<Rewrite, Error> plan_rewrite(const Routes& routes) const;
+  void apply(const Rewrite& rewrite, const std::function<void()>& on_applied);
+  void roll_back(const Rewrite& rewrite, Error failure);
+  // Errors: kConflict (the file no longer contains `rewrite.before`), and those of writing.
+  void write_config(Rewrite rewrite, Done done);
 
   Daemon& daemon_;
   std::deque<Change> changes_;  // only the first is in progress, since each rewrites the file
