@@ -43,6 +43,8 @@ class KillSwitch {
   bool is_blocking() const { return table_.has_rules() || routes_.blocking_table(); }
   // Describes a kill switch of another node, or one that was saved from an earlier installation.
   std::optional<Error> find_foreign() const;
+  // Set if the latest change to the table has failed.
+  const std::optional<Error>& failure() const { return failure_; }
   // What the changes since the previous call have repaired, or the latest has failed to do.
   Repair take_repair();
   NftCounters drops() const { return table_.drops(); }

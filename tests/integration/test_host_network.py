@@ -487,12 +487,14 @@ def test_kill_switch_that_cannot_be_turned_on_is_an_error(lab):
     laptop = lab.laptop
     lab.route(*EVERYTHING)
     in_mounts_of(laptop.process, "mount --bind /bin/false /usr/sbin/nft")
-    configure(laptop, "routes.kill_switch", "true")
+    with pytest.raises(NodeFailed, match="cannot apply routes.kill_switch: nft failed"):
+        configure(laptop, "routes.kill_switch", "true")
     errors = wait_for("an error", lambda: [entry for entry in laptop.status()["health"] if entry["severity"] == "error"])
     assert "kill switch" in errors[0]["text"] and "nft failed" in errors[0]["text"]
     in_mounts_of(laptop.process, "umount /usr/sbin/nft")
     wait_for("it recovers", lambda: "kill switch" not in str(laptop.status()["health"]))
     assert laptop.status()["exit"]["kill_switch"]
+    laptop.cli("config", "reload")
 
 
 def test_kill_switch_has_no_loopholes(lab):

@@ -22,6 +22,19 @@ namespace {
 // How long a reload waits for a hung systemd-resolved.
 constexpr Nanoseconds kReloadNamesTimeout = 5s;
 
+// What the latest pass has failed to apply to the host.
+std::optional<Error> network_failure(const Daemon& daemon) {
+  if (auto failure = daemon.kill_switch().failure()) {
+    failure->text = "cannot apply routes.kill_switch: " + failure->text;
+    return failure;
+  }
+  const RouteManager* const routes = daemon.routes();
+  if (!routes) return std::nullopt;
+  if (auto failure = routes->router_failure()) return failure;
+  if (auto failure = routes->routes_failure()) return failure;
+  return daemon.config().tun.require_firewall ? routes->firewall_failure() : std::nullopt;
+}
+
 std::string connect_response(const Result<void, Error>& outcome) {
   if (outcome)
     return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
@@ -247,8 +260,12 @@ void ApiRouter::reload(const Responder& responder) {
   const auto respond = [responder, body = doc::encode(doc::Reloaded{
                                        plan->changed, plan->restart})] { responder.ok(body); };
   // The caller may rely on a kill switch as soon as the command returns. Names protect nothing.
-  daemon_.after_network_updates(
-      [=, this] { daemon_.after_checking_names(respond, kReloadNamesTimeout); });
+  daemon_.after_network_updates([=, this] {
+    auto failure = network_failure(daemon_);
+    if (!failure) return daemon_.after_checking_names(respond, kReloadNamesTimeout);
+    failure->text = "the configuration is loaded, but not fully applied: " + failure->text;
+    responder.fail(*failure);
+  });
 }
 
 void ApiRouter::leave(const Responder& responder) {
