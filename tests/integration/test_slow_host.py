@@ -149,20 +149,28 @@ def test_failed_route_change_is_undone_unless_the_file_was_edited(lab, is_edited
     assert OFFICE[0] not in advertised and (other in advertised) == is_edited
 
 
-def test_kill_switch_that_is_turned_on_just_before_a_stop(lab):
-    laptop = lab.laptop
+def test_kill_switch_that_is_turned_on_just_before_a_stop(lab, artifact):
+    laptop, disk = lab.laptop, lab.dir / "disk"
+    laptop.stop()
+    laptop.environment.update(LD_PRELOAD=artifact("lib/libslow_disk.so"), GINNEL_SLOW_DISK=str(disk))
+    laptop.up()
+    lab.stack.callback(disk.unlink, missing_ok=True)
     lab.route(*EVERYTHING)
     lab.hub.cli("route", "add", OFFICE[0])
     nft = SlowNft(lab, laptop)
     start(lab, laptop, "route", "accept", OFFICE[0], "--via", "hub")
     nft.wait()
     laptop.cli("config", "set", "routes.kill_switch", "true")
+    disk.write_text("hung")
+    laptop.cli("tags", "rack=unsaved")
     laptop.process.send_signal(signal.SIGHUP)
     laptop.process.terminate()
     wait_for("it leaves", lambda: lab.hub.peer_status(laptop).get("state") != "online")
     with pytest.raises(subprocess.TimeoutExpired):
         laptop.process.wait(0.5)
     nft.release()
+    wait_for("the kill switch, despite the disk", lambda: "kill_switch" in laptop.ns.run("nft", "list tables"))
+    disk.unlink()
     assert laptop.process.wait() == 0
     lab.assert_blocked()
 

@@ -298,8 +298,6 @@ void Engine::run() {
   pump();
   const io::DisallowBlocking control_thread;
   loop_->run();
-  const io::AllowBlocking stopped;  // the node carries no more traffic
-  commit_and_wait();
 }
 
 void Engine::receive(io::UdpSocket& socket, PathId path) {

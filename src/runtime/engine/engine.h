@@ -53,6 +53,7 @@ class Engine {
   // `default_queues` applies with Threads::kForwarding, unless tun.queues is set.
   explicit Engine(StartupState startup_state, Threads threads = Threads::kResolver,
                   std::size_t default_queues = 1);
+  // Waits for the last commit.
   ~Engine();
   Engine(const Engine&) = delete;
   Engine& operator=(const Engine&) = delete;
