@@ -39,6 +39,8 @@ constexpr const char* kHostChanged = "E_HOST_CHANGED";
 constexpr Nanoseconds kNamesRepairDelay = 200ms;
 // A pass that takes longer is reported as a problem.
 constexpr Nanoseconds kPassDurationMax = 10s;
+// A hung nft would hold up all later repairs, so a pass fails after this time, and is repeated.
+constexpr Nanoseconds kNftPassTimeout = 60s;
 
 // Returns true if the host may have traffic that would leak or stop with userspace networking.
 bool relies_on_tun(const runtime::Engine& engine) {
@@ -147,6 +149,7 @@ Result<void, Error> Daemon::open() {
 
 Daemon::Exit Daemon::run() {
   engine_.run();
+  set_nft_deadline(io::now() + kNftStopTimeout);
   // The kill switch outlives the daemon, so a change to it in the last moments must not be lost.
   if (network_reconciler_ && network_reconciler_->has_pending_update()) {
     network_reconciler_->stop();
@@ -540,6 +543,7 @@ Result<void, Error> Daemon::start_reconcilers() {
 }
 
 Reconciler::Work Daemon::plan_network() {
+  if (!exit_) set_nft_deadline(io::now() + kNftPassTimeout);
   return [this, work = routes_ ? routes_->plan() : plan_kill_switch_without_tun()] {
     const Reconciler::Report report = work();
     const Repair repair = kill_switch_.take_repair();

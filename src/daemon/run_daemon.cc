@@ -3,6 +3,7 @@
 
 #include "daemon/daemon.h"
 #include "daemon/heap_trim.h"
+#include "daemon/host_network/nftables.h"
 #include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
 #include "daemon/systemd/systemd.h"
@@ -38,8 +39,13 @@ Result<void, Error> run_daemon(const DaemonOptions& options) {
   const runtime::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
   // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
   (void)block_internet_if_configured(options.paths, read_environment, {join});
-  auto done = load_and_run(options, false);
-  while (done && *done == Daemon::Exit::kRestart) done = load_and_run(options, true);
+  const auto run = [&](bool is_restart) {
+    auto exit = load_and_run(options, is_restart);
+    set_nft_deadline(std::nullopt);  // the daemon's deadline ends with its cleanup
+    return exit;
+  };
+  auto done = run(false);
+  while (done && *done == Daemon::Exit::kRestart) done = run(true);
   if (done) return {};
   Error error = done.error();
   const auto blocked =

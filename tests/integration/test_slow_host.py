@@ -175,6 +175,17 @@ def test_kill_switch_that_is_turned_on_just_before_a_stop(lab, artifact):
     lab.assert_blocked()
 
 
+def test_down_gives_up_on_a_hung_nft(lab):
+    laptop = lab.laptop
+    lab.hub.cli("route", "add", OFFICE[0])
+    nft = SlowNft(lab, laptop)
+    start(lab, laptop, "route", "accept", OFFICE[0], "--via", "hub")
+    nft.wait()
+    laptop.cli("down")
+    assert laptop.process.wait() == 0
+    assert "ginnel" not in laptop.ns.run("nft", "list tables")
+
+
 @pytest.mark.requires("dnsmasq")
 def test_split_dns_does_not_use_a_route_before_it_is_installed(lab):
     laptop = lab.laptop

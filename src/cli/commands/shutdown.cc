@@ -13,6 +13,7 @@
 #include "daemon/host_network/host_journal.h"
 #include "daemon/kill_switch.h"
 #include "daemon/tun/persistent_device.h"
+#include "io/clock.h"
 #include "io/file.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/keys.h"
@@ -84,7 +85,12 @@ Result<bool, Error> stop_and_clean_up(Context& context, const Arguments& argumen
     if (const auto unit = managing_unit(context, paths)) {
       if (auto done = control_unit("stop", *unit); !done) return Fail(done.error());
     }
-    if (stopped) return true;
+    daemon::set_nft_deadline(io::now() + daemon::kNftStopTimeout);  // for our own cleanup
+    if (stopped) {
+      // A daemon that has given up on nft leaves its tables, which may block traffic.
+      daemon::HostJournal::undo_leftovers(paths.state);
+      return true;
+    }
     if (stopped.error().code != Errc::kNotRunning) return Fail(stopped.error());
     if (auto unlocked = check_unlocked(paths); !unlocked) return Fail(unlocked.error());
     (void)diagnostics::remove_leftovers(paths);

@@ -10,10 +10,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 
 #include "base/reader.h"
 #include "io/as_invoker.h"
+#include "io/clock.h"
 #include "io/linux/child_process.h"
 #include "io/linux/netlink_message.h"
 #include "io/linux/privileges.h"
@@ -23,7 +26,13 @@ namespace {
 
 constexpr const char* kNftPaths[] = {"/usr/sbin/nft", "/sbin/nft"};
 
+std::atomic<Nanoseconds> nft_deadline = Nanoseconds::max();  // since Instant{}
+
+bool is_nft_overdue() { return io::now() - Instant{} >= nft_deadline.load(); }
+
 Result<void, Error> run_nft(const std::string& script) {
+  const Error timeout{Errc::kTimeout, "nft does not respond", "nft list ruleset"};
+  if (is_nft_overdue()) return Fail(timeout);
   // The owner of the node's directory could trace a child that runs as that user.
   const io::AsInvoker invoker;
   for (const char* program : kNftPaths) {
@@ -33,9 +42,12 @@ Result<void, Error> run_nft(const std::string& script) {
                                                         .inherit_environment = false,
                                                         .capability = CAP_NET_ADMIN});
     if (!child) continue;
-    const std::string output = child->communicate(script).value_or("");
-    if (child->wait().code == 0) return {};
-    return Fail(Error{Errc::kPermission, "nft failed: " + output.substr(0, output.find('\n')),
+    const auto output = child->communicate(script, SIZE_MAX, is_nft_overdue);
+    if (!output) child->signal(SIGKILL);
+    const io::ExitStatus status = child->wait();
+    if (!output) return Fail(timeout);
+    if (status.code == 0) return {};
+    return Fail(Error{Errc::kPermission, "nft failed: " + output->substr(0, output->find('\n')),
                       "this requires CAP_NET_ADMIN and a kernel with nftables and NAT support"});
   }
   return Fail(Error{Errc::kPermission, "cannot run nft", "apt install nftables"});
@@ -101,6 +113,10 @@ ByteVector read_snapshot(const std::string& table) {
 }
 
 }  // namespace
+
+void set_nft_deadline(std::optional<Instant> deadline) {
+  nft_deadline = deadline ? *deadline - Instant{} : Nanoseconds::max();
+}
 
 std::string NftTable::script(const std::string& body) const {
   const std::string table = "table " + family_ + " " + name_;

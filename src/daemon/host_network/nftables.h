@@ -9,12 +9,20 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/instant.h"
 #include "io/fd.h"
 
 namespace ginnel::daemon {
 
 // Packet counts by name.
 using NftCounters = std::map<std::string, std::uint64_t>;
+
+// How long a node that stops waits for nft. `ginnel down` and systemd give up after 10 s.
+inline constexpr Nanoseconds kNftStopTimeout = 5s;
+
+// At `deadline`, kills any nft that this process runs, and makes further loads fail. There is none
+// by default, because during boot the network must not start before the kill switch. Thread-safe.
+void set_nft_deadline(std::optional<Instant> deadline);
 
 // A table that remains until load() deletes it, in this or another process.
 class NftTable {
@@ -23,7 +31,7 @@ class NftTable {
       : name_(std::move(name)), family_(std::move(family)) {}
 
   // Replaces the contents atomically, unless they are already in place. An empty body deletes the
-  // table. Errors: kPermission (nft is missing or failed).
+  // table. Errors: kPermission (nft is missing or failed), kTimeout (see set_nft_deadline()).
   Result<void, Error> load(const std::string& body);
   // The input for `nft -f` that has the effect of load().
   std::string script(const std::string& body) const;

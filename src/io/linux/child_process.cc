@@ -194,7 +194,9 @@ void ChildProcess::start_watchdog() {
 }
 
 std::optional<std::string> ChildProcess::communicate(std::string_view input,
-                                                     std::size_t output_bytes_max) {
+                                                     std::size_t output_bytes_max,
+                                                     const std::function<bool()>& is_overdue) {
+  const int timeout_ms = is_overdue ? 100 : -1;
   Fd writer = std::move(input_);
   Fd reader = std::move(output_);
   Fd errors = std::move(stderr_);
@@ -208,6 +210,7 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
     return std::string_view(buffer.data(), size > 0 ? static_cast<std::size_t>(size) : 0);
   };
   while (reader || errors) {
+    if (is_overdue && is_overdue()) return std::nullopt;
     if (input.empty()) writer.close();
     // poll() checks in order, so all output of a child that has exited is visible in the same call.
     std::array<pollfd, 4> fds = {{{pidfd_.get(), POLLIN, 0},
@@ -215,7 +218,7 @@ std::optional<std::string> ChildProcess::communicate(std::string_view input,
                                   {reader.get(), POLLIN, 0},
                                   {errors.get(), POLLIN, 0}}};
     const auto& [exited, writable, readable, has_errors] = fds;
-    if (retry_on_eintr([&] { return ::poll(fds.data(), fds.size(), -1); }) < 0) break;
+    if (retry_on_eintr([&] { return ::poll(fds.data(), fds.size(), timeout_ms); }) < 0) break;
     if (writable.revents != 0) {
       const ssize_t written = ::write(writer.get(), input.data(), input.size());
       if (written > 0) input.remove_prefix(static_cast<std::size_t>(written));

@@ -71,8 +71,10 @@ class ChildProcess {
 
   /// Writes `input` while reading the output until EOF or exit, then closes both pipes. Returns
   /// nullopt if the output exceeds the limit. A caller that passes input must ignore SIGPIPE.
+  /// Also returns nullopt once `is_overdue`, which is called at least ten times per second.
   std::optional<std::string> communicate(std::string_view input = {},
-                                         std::size_t output_bytes_max = SIZE_MAX);
+                                         std::size_t output_bytes_max = SIZE_MAX,
+                                         const std::function<bool()>& is_overdue = {});
   /// Must not be called after wait().
   void signal(int number) const;
   /// Blocks until the child exits, without reaping it, so that pid() cannot be reused yet.
