@@ -412,6 +412,7 @@ void Engine::store(node::StoreRequest request) {
     return metadata_file_->stage(request.name, std::move(request.bytes));
   if (request.name == "certificate" && renewed_handler_) renewed_handler_();
   writer_.stage(std::move(request));
+  if (writer_.is_stalled()) loop_->set(write_alarm_, io::now());  // to fail it at once
 }
 
 void Engine::start_commit() {
@@ -423,14 +424,17 @@ void Engine::start_commit() {
   loop_->set(write_alarm_, io::now() + kCommitDurationMax);
 }
 
-// A node whose disk hangs keeps carrying traffic, so it would otherwise look healthy.
+// A node whose disk hangs keeps carrying traffic, so it would look healthy while its revocations
+// never leave. An overdue commit therefore counts as failed, as on a full disk.
 void Engine::handle_write_alarm() {
   if (!writer_.is_committing()) return writer_.retry();
   const Error error{
       Errc::kFile,
       "write " + startup_state_.store.directory().string() + ": the disk does not respond", ""};
   if (!disk_error()) post_disk_notice(node::Notice::Level::kError, "cannot " + error.text);
-  for (const StateWriter::Done& done : writer_.stall(error)) done(Fail(error));
+  const StateWriter::Outcome outcome = writer_.stall(error);
+  for (const std::uint64_t ticket : outcome.failed) node_->handle_store_failed(ticket);
+  for (const StateWriter::Done& done : outcome.flushes) done(Fail(error));
 }
 
 // Makes a last attempt to save everything, once the loop has stopped. Calls no callback, since

@@ -33,28 +33,40 @@ const store::Records& StateWriter::start_commit() {
 }
 
 StateWriter::Outcome StateWriter::finish_commit(const Result<void, Error>& result) {
-  is_stalled_ = false;
+  const bool was_stalled = std::exchange(is_stalled_, false);
   store::Records batch = std::exchange(batch_, {});
   Tickets tickets = std::exchange(batch_tickets_, {});
-  waiting_.insert(waiting_.end(), tickets.begin(), tickets.end());
+  Outcome out{.flushes = std::exchange(batch_flushes_, {})};
   if (result) {
     last_error_.reset();
-    return {.durable = std::exchange(waiting_, {}), .flushes = std::exchange(batch_flushes_, {})};
+    waiting_.insert(waiting_.end(), tickets.begin(), tickets.end());
+    // A stall has also failed the requests for the next commit, which are not durable yet.
+    if (!was_stalled || pending_.empty()) out.durable = std::exchange(waiting_, {});
+    return out;
   }
   last_error_ = result.error();
   if (pending_.contains("rotation")) batch.erase("certificate");  // as in stage()
   pending_.merge(batch);                                          // keeps the newer values
-  if (waiting_.size() > kTicketsMax)
-    waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
-  return {.failed = std::move(tickets), .flushes = std::exchange(batch_flushes_, {})};
+  await_retry(tickets);
+  out.failed = std::move(tickets);
+  return out;
 }
 
-std::vector<StateWriter::Done> StateWriter::stall(Error error) {
+StateWriter::Outcome StateWriter::stall(Error error) {
   is_stalled_ = true;
   last_error_ = std::move(error);
-  std::vector<Done> out = std::exchange(batch_flushes_, {});
-  for (Done& done : std::exchange(flushes_, {})) out.push_back(std::move(done));
+  Outcome out{.failed = std::exchange(batch_tickets_, {}),
+              .flushes = std::exchange(batch_flushes_, {})};
+  for (const std::uint64_t ticket : std::exchange(staged_, {})) out.failed.push_back(ticket);
+  for (Done& done : std::exchange(flushes_, {})) out.flushes.push_back(std::move(done));
+  await_retry(out.failed);
   return out;
+}
+
+void StateWriter::await_retry(const Tickets& tickets) {
+  waiting_.insert(waiting_.end(), tickets.begin(), tickets.end());
+  if (waiting_.size() > kTicketsMax)
+    waiting_.erase(waiting_.begin(), waiting_.end() - static_cast<std::ptrdiff_t>(kTicketsMax));
 }
 
 }  // namespace ginnel::runtime

@@ -41,15 +41,17 @@ class StateWriter {
   // may read it until finish_commit(). Requires is_due().
   const store::Records& start_commit();
   Outcome finish_commit(const Result<void, Error>& result);
-  // Declares the commit in progress overdue, and returns all flushes. Its tickets keep waiting,
-  // because it may yet succeed.
-  std::vector<Done> stall(Error error);
+  // Declares the commit in progress overdue. All requests so far fail, also those that wait for the
+  // next commit. Call it again for the requests that arrive while is_stalled().
+  Outcome stall(Error error);
   bool is_stalled() const { return is_stalled_; }
 
   // Set from a failed or stalled commit until one succeeds.
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
+  void await_retry(const Tickets& tickets);
+
   // For the next commit.
   store::Records pending_;
   Tickets staged_;

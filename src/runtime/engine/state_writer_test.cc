@@ -89,16 +89,34 @@ TEST_F(StateWriterTest, FailedCommitDoesNotOverwriteLaterRequests) {
   EXPECT_FALSE(transactions.at(0).contains("certificate"));
 }
 
-TEST_F(StateWriterTest, StallEndsFlushesButNotTickets) {
+TEST_F(StateWriterTest, StalledCommitFailsAndMayStillSucceed) {
   stage("pins", "one", 1);
   writer.start_commit();
   writer.flush([](const auto&) {});
-  EXPECT_EQ(writer.stall({Errc::kFile, "hung", ""}).size(), 1u);
+  const StateWriter::Outcome stalled = writer.stall({Errc::kFile, "hung", ""});
+  EXPECT_EQ(stalled.failed, Tickets{1});
+  EXPECT_EQ(stalled.flushes.size(), 1u);
   EXPECT_TRUE(writer.last_error());
   const StateWriter::Outcome outcome = writer.finish_commit({});
   EXPECT_EQ(outcome.durable, Tickets{1});
   EXPECT_TRUE(outcome.flushes.empty());
   EXPECT_FALSE(writer.is_stalled() || writer.last_error());
+}
+
+TEST_F(StateWriterTest, RequestsBehindStalledCommitFailOnceAndNeedTheirOwnCommit) {
+  const Error hung{Errc::kFile, "hung", ""};
+  stage("pins", "one", 1);
+  writer.start_commit();
+  stage("pins", "two", 2);
+  EXPECT_EQ(writer.stall(hung).failed, (Tickets{1, 2}));
+  stage("tokens", "used", 3);
+  EXPECT_EQ(writer.stall(hung).failed, Tickets{3});
+  EXPECT_EQ(writer.finish_commit({}).durable, Tickets{});
+  is_full = true;
+  EXPECT_EQ(commit().failed, Tickets{});
+  is_full = false;
+  EXPECT_EQ(commit().durable, (Tickets{1, 2, 3}));
+  EXPECT_EQ(as_string_view(transactions.at(0).at("pins")), "two");
 }
 
 TEST_F(StateWriterTest, DropsOldestTicketsAtLimit) {
