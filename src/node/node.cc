@@ -195,6 +195,7 @@ void Node::handle_stored(std::uint64_t ticket) {
 void Node::handle_store_failed(std::uint64_t ticket) {
   enrollment_.handle_store_failed(ticket);
   records_.handle_store_failed(ticket);
+  certificate_.handle_store_failed(ticket);
   election_manager_.handle_store_failed(ticket);
 }
 

@@ -234,6 +234,26 @@ TEST_F(SlowDisk, RenewedLeaseWaitsForItsCommit) {
   EXPECT_TRUE(wire_.run(1s, is_renewed));
 }
 
+TEST_F(SlowDisk, KeyRotationEndsWithItsCommit) {
+  const auto rotate = [&] {
+    return at("admin").certificate().rotate_session_key(now(),
+                                                        crypto::SessionSecret::generate(rng_));
+  };
+  const auto before = at("admin").self().session_key;
+  disks_["admin"].failure_percent = 100;
+  ASSERT_TRUE(rotate());
+  wait(1s);
+  EXPECT_EQ(at("admin").self().session_key, before);
+
+  disks_["admin"].failure_percent = 0;
+  disks_["admin"].is_hung = true;
+  EXPECT_TRUE(rotate()) << "the failed rotation has ended";
+  wait(15s);
+  disks_["admin"].is_hung = false;
+  wait(3s);
+  EXPECT_NE(at("admin").self().session_key, before);
+}
+
 TEST_F(SlowDisk, UseOfEphemeralTokenCountsDuringCommitAndNotAfterFailure) {
   const std::string token = invite({.is_ephemeral = true});
   wait(1s);

@@ -9,7 +9,6 @@ constexpr Nanoseconds kRenewRetry = 60s;
 // Retry delay while no hub is online, e.g. at startup.
 constexpr Nanoseconds kNoHubRetry = 2s;
 // On timeout the old key stays in use.
-constexpr Nanoseconds kRotationTimeout = 10s;
 // Debounces rejections of the same address by several hubs.
 constexpr Nanoseconds kReallocationInterval = 2s;
 // How long after its enrollment a node accepts that it has lost a conflict.
@@ -185,7 +184,7 @@ Result<void, Error> CertificateManager::rotate_session_key(Instant now, crypto::
         Error{Errc::kExists, "key rotate: a rotation is already in progress", "ginnel key ls"});
   ByteVector chain = sign(now, current(), crypto::derive_public_key(key));
   const std::uint64_t ticket = store_rotation(key, chain);
-  rotation_.emplace(Rotation{std::move(key), std::move(chain), now + kRotationTimeout, ticket});
+  rotation_.emplace(Rotation{std::move(key), std::move(chain), ticket});
   return {};
 }
 
@@ -193,28 +192,31 @@ void CertificateManager::handle_stored(std::uint64_t ticket) {
   if (rotation_ && rotation_->ticket == ticket) rotation_->is_stored = true;
 }
 
+void CertificateManager::handle_store_failed(std::uint64_t ticket) {
+  if (rotation_ && rotation_->ticket == ticket) rotation_->is_stored = false;
+}
+
 void CertificateManager::finish_rotation(Instant now) {
-  if (!rotation_ || !rotation_->is_stored) return;
+  if (!rotation_ || !rotation_->is_stored.has_value()) return;
   Rotation rotation = *std::exchange(rotation_, std::nullopt);
-  own_.session = rotation.key.clone();
-  device_.change_key(now, std::move(rotation.key));
-  install(now, std::move(rotation.chain));
+  KeyRotated result;
+  if (*rotation.is_stored) {
+    own_.session = rotation.key.clone();
+    device_.change_key(now, std::move(rotation.key));
+    install(now, std::move(rotation.chain));
+  } else {
+    store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
+    result.error = Error{Errc::kFile, "key rotate: cannot store the new key",
+                         "ginnel doctor; the old key is still in use"};
+  }
   handle_trust_changed(now);  // this node may have been renamed during the commit
-  emit(KeyRotated{});
+  emit(std::move(result));
 }
 
 void CertificateManager::handle_timeout(Instant now) {
   if (renew_at_ && *renew_at_ <= now) renew(now);
-  if (!rotation_ || rotation_->deadline > now) return;
-  rotation_.reset();
-  store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
-  handle_trust_changed(now);                 // as in finish_rotation()
-  emit(KeyRotated{Error{Errc::kTimeout, "key rotate: the new key was not stored in time",
-                        "ginnel doctor; the old key is still in use"}});
 }
 
-std::optional<Instant> CertificateManager::next_timeout() const {
-  return rotation_ ? earlier(renew_at_, rotation_->deadline) : renew_at_;
-}
+std::optional<Instant> CertificateManager::next_timeout() const { return renew_at_; }
 
 }  // namespace ginnel::node

@@ -31,7 +31,8 @@ class CertificateManager : Component {
   // conflict, so that no hub can impose one.
   void handle_lease(Instant now, Session& session, ConstBytes body);
   void handle_stored(std::uint64_t ticket);
-  // Activates a stored key. Call before building packets.
+  void handle_store_failed(std::uint64_t ticket);
+  // Activates a stored key, or gives up one that could not be stored. Call before building packets.
   void finish_rotation(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
@@ -40,9 +41,8 @@ class CertificateManager : Component {
   struct Rotation {
     crypto::SessionSecret key;
     ByteVector chain;
-    Instant deadline;
     std::uint64_t ticket = 0;
-    bool is_stored = false;
+    std::optional<bool> is_stored{};  // unset until the commit ends
   };
 
   records::Certificate current() const { return records::parse_certificate(own_.chain).value(); }
