@@ -366,6 +366,31 @@ TEST_P(Measuring, UploadsBesideHousemateSendLittleFiller) {
   EXPECT_LE(record("seconds of filler", filler_seconds()), 3 + 0.02 * 90 + 2);
 }
 
+TEST_P(Measuring, IdleMemberCannotBlockTrials) {
+  start({.peers = 2});
+  const MachineId member = peers_[1];
+  network_.node(home_)->change_settings({.prefer = path::Preference::kDirect});
+  route(home_, peers_[0]).set_config({.rate_bits = 2'000'000, .queue_bytes = 16'000});
+  transfer(home_, peers_[0]);
+  every(1s, [=, this] { send_udp(home_, member, kPingBytes); });
+  run(8s);
+  // Each trial is abandoned after its first frame.
+  every(200ms, [=, this, id = std::make_shared<std::uint32_t>()] {
+    const path::TrialFrame start{
+        .id = ++*id, .plan = {.goal = path::TrialPlan::Goal::kCompare, .is_sender = true}};
+    ByteVector frame(64);
+    frame.resize(wire::write_frame(start, frame));
+    session(member, home_).frames.push_back(frame);
+    send_udp(home_, member, kPingBytes);
+  });
+  run(1s);
+  ASSERT_EQ(path().via, "");
+  ASSERT_GT(session(home_, member).last_trial(), world_.now() - 3s);
+  network_.node(home_)->change_settings({});
+  route(home_, peers_[0]).set_config({.rate_bits = 700'000, .queue_bytes = 8000});
+  EXPECT_LE(record("seconds", seconds_until([&] { return path().via == "hub0"; })), 20);
+}
+
 class MeasuringTcp : public Measuring {
  protected:
   void start_policed(NatKind nat) {

@@ -47,6 +47,14 @@ bool has_filler(const path::Trial& trial) {
   return trial.plan().goal != path::TrialPlan::Goal::kReach;
 }
 
+// Whether a trial uses up this node's budget, and makes other trials wait. Any member can request
+// trials all the time, so those count only if its session carries a real part of the traffic. The
+// others get little filler from this node. A hub does not add up the traffic of its nodes at all.
+bool counts_against_node(Instant now, const Session& session, const auto& run) {
+  if (run.is_requested_here) return true;
+  return PathManager::has_agent(session) && !session.path.agent->has_minor_traffic(now);
+}
+
 // The long trains of one session slow down the others on the same uplink for some seconds. Any
 // alternative would beat that rate, so their trials must wait.
 bool is_disturbed(Instant now, const Session& session, const auto& histories,
@@ -55,6 +63,7 @@ bool is_disturbed(Instant now, const Session& session, const auto& histories,
   for (const auto& [handle, history] : histories) {
     const Session* const other = sessions.find(handle);
     if (!other || other == &session || !history.run) continue;
+    if (!counts_against_node(now, *other, *history.run)) continue;
     const bool was_short = history.run->is_finished && history.run->trial.result().trains <= 1;
     if (!was_short && now - other->last_trial() < kDisturbanceTime) return true;
   }
@@ -310,7 +319,7 @@ void TrialManager::handle_frame(Instant now, Session& session, const wireguard::
       if (!run->alternative || from.endpoint != run->alternative->endpoint) return;
       break;
     case TrialStep::kFiller:
-      if (run->trial.state() == TrialState::kReceiving) charge_filler(session, *run);
+      if (run->trial.state() == TrialState::kReceiving) charge_filler(now, session, *run);
       break;
     case TrialStep::kCheck:
       return send(now, session, from, run->trial.frame(TrialStep::kCheckReply));
@@ -359,7 +368,7 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
     }
     if (output->frame.step == TrialStep::kFiller) {
       if (!may_send_filler(session, history)) return run.trial.abort(now);
-      charge_filler(session, run);
+      charge_filler(now, session, run);
       if (history.filler_bytes <= 2 * session.tx_total())
         history.filler_bytes += path::TrialFrame::kFillerBytes;
       // The short train often shares the bottleneck, where it would leave a standing queue.
@@ -390,9 +399,8 @@ bool TrialManager::may_send_filler(const Session& session, const History& histor
          run.alternative->endpoint.address == run.current->endpoint.address;
 }
 
-// A hub does not add up the traffic of its nodes, so those alone pay for the trials they request.
-void TrialManager::charge_filler(const Session& session, const Run& run) {
-  if (run.is_requested_here || PathManager::has_agent(session))
+void TrialManager::charge_filler(Instant now, const Session& session, const Run& run) {
+  if (counts_against_node(now, session, run))
     paths_.measurement_budget().spend(path::TrialFrame::kFillerBytes);
 }
 

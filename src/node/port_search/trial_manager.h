@@ -67,7 +67,7 @@ class TrialManager : Component {
   void try_tcp_on_first_hop(Instant now, const Session& session, const path::TrialPlan& plan);
   void await_tcp(Instant now, Session& session, History& history);
   static bool may_send_filler(const Session& session, const History& history);
-  void charge_filler(const Session& session, const Run& run);
+  void charge_filler(Instant now, const Session& session, const Run& run);
   bool accept(Instant now, Session& session, const path::TrialFrame& frame);
   Run& begin(Instant now, Session& session, path::Trial::State state, std::uint32_t id,
              const path::TrialPlan& plan);

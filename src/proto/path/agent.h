@@ -177,6 +177,7 @@ class PathAgent {
   // --- trials. The caller runs each one, and must report its result.
   std::optional<TrialRequest> poll_trial();
   void handle_trial_result(Instant now, const TrialResult& result);
+  bool has_minor_traffic(Instant now) const { return share_.is_minor(now); }
   // Either end has changed its port. `remote` replaces the direct path once it is validated.
   void handle_port_change(Instant now, const Endpoint& remote);
   // Returns the endpoint of the direct path, or else the one most likely to work.

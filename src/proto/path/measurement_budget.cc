@@ -26,6 +26,7 @@ constexpr double kInvestigationUsageMax = 1.1;
 constexpr double kRateSeconds = 2, kPeakSeconds = 120;  // time constants
 constexpr Nanoseconds kSessionCountPeriod = 10s;
 constexpr double kCollapseRatio = 0.6;
+constexpr double kMinorShare = 0.05;
 
 }  // namespace
 
@@ -109,6 +110,12 @@ double MeasurementShare::stretch(Instant now) const {
 
 double MeasurementShare::mtu_stretch() const {
   return budget_ ? budget_->stretch(kMtuProbeRate, rate_.value()) : 1;
+}
+
+bool MeasurementShare::is_minor(Instant now) const {
+  RecentRate rate = rate_;
+  rate.add(now, 0);  // the session may have been idle since its last report
+  return budget_ && rate.value() < kMinorShare * budget_->traffic_rate();
 }
 
 bool MeasurementShare::is_sparse(Instant now) const {

@@ -42,6 +42,7 @@ class MeasurementBudget {
   double usage() const;  // the part of the bucket that is spent
   // Whether the node's total rate is far below its recent peak.
   bool has_collapsed() const;
+  double traffic_rate() const { return rate_.value(); }
   // Returns by how much to slow down probes that would cost `probe_rate`. At least 1.
   double stretch(double probe_rate, double traffic_rate) const;
 
@@ -71,6 +72,8 @@ class MeasurementShare {
   double mtu_stretch() const;
   // Whether fast failure detection would cost about as much as the traffic itself.
   bool is_sparse(Instant now) const;
+  // Whether the session carries only a small part of the node's traffic.
+  bool is_minor(Instant now) const;
   bool allows_trial() const { return !budget_ || budget_->allows_burst(); }
   bool has_node_collapsed() const { return budget_ && budget_->has_collapsed(); }
 
