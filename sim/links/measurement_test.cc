@@ -399,7 +399,7 @@ class MeasuringTcp : public Measuring {
   }
   bool is_on_tcp() { return path().reason == "R_UDP_SLOW"; }
   void expect_move(const TcpFlow& flow) {
-    EXPECT_LE(record("seconds", seconds_until([&] { return is_on_tcp(); })), 30);
+    EXPECT_LE(record("seconds", seconds_until([&] { return is_on_tcp(); })), 25);
     EXPECT_GT(goodput(flow, 8s), 3 * *policer_rate_);
   }
 };
