@@ -440,6 +440,7 @@ TEST_P(MeasuringTcp, IsNotTriedOnFullLink) {
   transfer(home_, peers_[0]);
   run(70s);
   EXPECT_EQ(dials_, 0);
+  EXPECT_TRUE(session(home_, peers_[0]).last_trial() == Instant{}) << "nor is anything else";
 }
 
 TEST_P(MeasuringTcp, LosesOnLossyLink) {

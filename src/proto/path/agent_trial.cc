@@ -25,8 +25,6 @@ constexpr double kSteadyRatio = 0.9;
 // Congestion control soon stays below a policer's rate, so its losses are remembered.
 constexpr double kPolicerLoss = 0.05;
 constexpr Nanoseconds kPolicerMemory = 60s;
-// A relay that was never compared may be much wider than a direct path that looks healthy.
-constexpr Nanoseconds kComparisonLifetime = 30min;
 // Voice and interactive traffic stay below this rate, and would suffer from TCP's ordering.
 constexpr double kTcpTrialRateMin = 32'000;
 constexpr Nanoseconds kTcpTrialCalmTime = 6s;
@@ -125,12 +123,8 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (rate > TrialPlan::kRateMax || active_->kind == PathKind::kLan) return;
   const bool may_compare = affords_trial(config_.measurement_budget, TrialPlan::Goal::kCompare);
   const TrialReason reason = trial_reason(now);
-  // A policer also drops the probes that would reveal it. Until the next one returns, a narrow
-  // relay could win merely because it is tried before a fresh port.
-  const bool may_be_policed =
-      meter_.loss() > kPolicerLoss && observations_.queued_at < now - DeliveryMeter::kWindow;
-  if (reason == TrialReason::kNone && may_be_policed) return;
-  const bool tries_port = may_compare && reason != TrialReason::kNone && is_fresh_port_due(now);
+  if (reason == TrialReason::kNone) return;
+  const bool tries_port = may_compare && is_fresh_port_due(now);
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
   // A policer suggests a throttled flow. Otherwise the route is the more likely cause.
   if (active_->path == kSocket && tries_port && observations_.policed_at)
@@ -141,11 +135,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
     if (route.path == active_->path || option.health != Health::kAlive) continue;
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
-    const Survey& survey = surveys_[route.path];
-    const bool is_known =
-        survey.tried_until != Instant{} && now - survey.tried_until < kComparisonLifetime;
-    if (reason == TrialReason::kNone && is_known) continue;
-    if (survey.backoff.is_due(now, option.capacity > kPromisingRatio * rate))
+    if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
   if (tries_port) return request_trial(*selected_, fresh_port);
