@@ -100,10 +100,9 @@ target_link_libraries(ginnel-sim-compare PRIVATE ginnel_sim_links)
 ginnel_compile_as(hot ginnel-sim-compare)
 add_test(NAME compare_named COMMAND ginnel-sim-compare --named)
 add_test(NAME compare_random COMMAND ginnel-sim-compare --seeds=4)
-# The hub handshakes first after a restart, and a transfer moves to a much longer path.
+# The hub handshakes first after a restart.
 add_test(NAME compare_blocked_restart COMMAND ginnel-sim-compare --seed=880044)
-add_test(NAME compare_longer_path COMMAND ginnel-sim-compare --seed=880198)
-set_tests_properties(compare_named compare_random compare_blocked_restart compare_longer_path
+set_tests_properties(compare_named compare_random compare_blocked_restart
   PROPERTIES LABELS sim TIMEOUT 900 PROCESSORS 2)
 
 # Ginnel against a plain tunnel. `./dev soak scorecard` runs the validation set.

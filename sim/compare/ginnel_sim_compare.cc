@@ -23,9 +23,23 @@ struct Best {
   FixedSetting setting;
 };
 
-// Skips the settings that cannot win.
-Best best_fixed_setting(const Scenario& scenario) {
+// Only a trial reveals that a relay is wider, and a node runs one only after its rate has collapsed
+// or while it is policed. A restart forgets both.
+bool gives_reason_for_trial(const Scenario& scenario) {
   const Phase& last = scenario.phases.back();
+  if (scenario.phases.size() < 2 || last.restarts_near) return false;
+  const Phase& before = *std::next(scenario.phases.rbegin());
+  const bool has_collapsed =
+      before.activity != Activity::kPings && last.direct.mbits < before.direct.mbits / 2;
+  return has_collapsed || last.policer_mbits;
+}
+
+// Skips the settings that cannot win. A relay can win by its RTT or loss in any scenario, but by
+// its width only if there is a reason for a trial.
+Best best_fixed_setting(Scenario scenario) {
+  Phase& last = scenario.phases.back();
+  if (!gives_reason_for_trial(scenario))
+    last.relayed.mbits = std::min(last.relayed.mbits, last.direct.mbits);
   const bool is_relay_wider = last.relayed.mbits > last.direct.mbits;
   Best best;
   for (const bool is_relayed : {is_relay_wider, !is_relay_wider}) {

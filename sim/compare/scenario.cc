@@ -114,7 +114,8 @@ std::vector<Scenario> named_scenarios(std::uint64_t seed, double scale) {
                   {10s, kNewTransfer, {5, 100ms, 0.03}, kThinFar}},
        .settling = 0s},
       {.name = "thin-relay", .phases = after_pings(kLong, kThinNear)},
-      {.name = "thin-direct", .phases = after_pings(kThinNear, kLong)},
+      {.name = "thinned-direct",
+       .phases = {{10s, kTransfer, {5, 30ms}, kLong}, {20s, kTransfer, kThinNear, kLong}}},
       // With a small window, goodput shows the RTT.
       {.name = "far-hub",
        .is_far_hub = true,
