@@ -17,6 +17,7 @@ class DeliveryMeter {
   bool is_outbound() const { return is_outbound_; }
   double offered() const;  // reacts to an increase at once
   double delivered() const { return average_.received; }
+  double latest_delivered() const { return latest_.received; }  // since the previous update()
   bool is_rising() const;
   // Whether more than a fifth of the data does not arrive.
   bool is_overloaded() const { return average_.received < 0.8 * average_.sent; }

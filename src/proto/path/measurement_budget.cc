@@ -70,10 +70,6 @@ double MeasurementBudget::capacity() const { return kBucketBytesMin + kBucketSec
 
 double MeasurementBudget::usage() const { return spent_ / capacity(); }
 
-bool MeasurementBudget::has_collapsed() const {
-  return rate_.value() < kCollapseRatio * peak_rate_;
-}
-
 double MeasurementBudget::stretch(double probe_rate, double traffic_rate) const {
   const double floor = kFloorRate / std::max({sessions_, previous_sessions_, 1});
   return std::clamp(probe_rate / (kRoutineShare * traffic_rate + floor), 1.0, kStretchMax);
@@ -82,6 +78,14 @@ double MeasurementBudget::stretch(double probe_rate, double traffic_rate) const 
 void MeasurementShare::record_traffic(Instant now, double bytes) {
   if (budget_) budget_->record_traffic(now, rate_.updated_at(), bytes);
   rate_.add(now, bytes);
+}
+
+// The averages take seconds to recover from a pause, such as the ProbeRTT of BBR in the tunnel. The
+// filler of a trial would then cause the very collapse that it was meant to examine.
+bool MeasurementShare::has_node_collapsed(double current_rate) const {
+  if (!budget_) return false;
+  const double recovered = std::max(current_rate - rate_.value(), 0.0);
+  return budget_->traffic_rate() + recovered < kCollapseRatio * budget_->peak_rate();
 }
 
 void MeasurementShare::investigate(Instant now, Nanoseconds duration) {

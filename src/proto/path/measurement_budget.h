@@ -39,9 +39,8 @@ class MeasurementBudget {
   void spend(double bytes);
   // A burst that has started may overdraw the bucket, which delays the next one.
   bool allows_burst() const { return usage() < 1; }
-  double usage() const;  // the part of the bucket that is spent
-  // Whether the node's total rate is far below its recent peak.
-  bool has_collapsed() const;
+  double usage() const;                            // the part of the bucket that is spent
+  double peak_rate() const { return peak_rate_; }  // of the last few minutes
   double traffic_rate() const { return rate_.value(); }
   // Returns by how much to slow down probes that would cost `probe_rate`. At least 1.
   double stretch(double probe_rate, double traffic_rate) const;
@@ -75,7 +74,8 @@ class MeasurementShare {
   // Whether the session carries only a small part of the node's traffic.
   bool is_minor(Instant now) const;
   bool allows_trial() const { return !budget_ || budget_->allows_burst(); }
-  bool has_node_collapsed() const { return budget_ && budget_->has_collapsed(); }
+  // Whether the node's total rate is far below its recent peak, given this session's current rate.
+  bool has_node_collapsed(double current_rate) const;
 
  private:
   MeasurementBudget* budget_;
