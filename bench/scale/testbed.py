@@ -55,7 +55,7 @@ def start_hubs(ginnel, directory, stack, count, cores=None):
         if number == 0:
             hub.run("init", *flags)
         else:
-            hub.run("join", *flags, "--token-file", "-", input=hubs[0].run("invite", "--hub"))
+            hub.run("join", *flags, "--token-file", "-", input=hubs[0].run("invite", "--hub", "--name", hub.name))
         disable_tun(hub)
         stack.callback(lambda daemon=hub: kill(daemon.process))
         start_daemon(hub, cores)

@@ -39,7 +39,8 @@ MachineId Network::add_hub(const std::string& name, SiteBuilder& sites, const Si
     network_ = setup.identity.network;
   } else {
     setup.identity = node::make_identity(Role::kHub, network_, rng_);
-    setup.token = node(hubs_.front())->admin().invite(world_.now(), {.role = Role::kHub}).value();
+    const node::InviteOptions options{.role = Role::kHub, .name = name};
+    setup.token = node(hubs_.front())->admin().invite(world_.now(), options).value();
     world_.poke(hubs_.front());
   }
   const MachineId id = add(std::move(setup), sites, site, {});

@@ -69,7 +69,8 @@ struct Members {
 
   void enroll(Node& hub, Member member) {
     const Role role = member == kEvilHub ? Role::kHub : Role::kPeer;
-    const auto token = wire::parse_token(hub.admin().invite(kStart, {.role = role}).value());
+    const InviteOptions options{.role = role, .name = role == Role::kHub ? kNames[member] : ""};
+    const auto token = wire::parse_token(hub.admin().invite(kStart, options).value());
     LocalIdentity& out = all[member] = make_identity(role, all[kHub].network, rng);
     std::vector<records::RecordPtr> list = records::parse_records(token->records);
     const auto& fixed = list[1]->as<records::Invitation>().ipv4;

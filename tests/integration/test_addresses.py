@@ -267,7 +267,7 @@ def test_ipv6_only_host_reaches_ipv4_hubs_through_nat64(network):
     assert_pings(alice, hub.addresses[0])
     later = network.node(world.hubs[1], "later")
     later.cli("join", "--hub", "--token-file", "-", "--name", "later", "--public", f"{second}:{PORT}",
-              text=hub.cli("invite", "--hub"))
+              text=hub.cli("invite", "--hub", "--name", "later"))
     later.up()
     assert wait_until(lambda: f"[{synthesize(second)}]:{PORT}" in online_endpoints(alice))
     assert "all hubs are reachable" in alice.cli("doctor", "--json", check=False)

@@ -303,7 +303,7 @@ def test_network_created_on_a_laptop(ginnel, workdir):
 
 
 def test_hub_token_gives_no_hub_a_secret(net):
-    token = net.admin.run("invite", "--hub").strip()
+    token = net.admin.run("invite", "--hub", "--name", "hub-c").strip()
     secret = base64.urlsafe_b64decode(token.removeprefix("ginnel1-") + "==")[34:66]
     hub_c, address = net.node("hub-c"), f"127.0.0.1:{free_port()}"
     for silent in (net.hub_a, net.hub_b):  # each hub receives the request

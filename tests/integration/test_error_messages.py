@@ -229,7 +229,7 @@ def invalid_tokens(cli):
     cli.fails(*bob, cli.path("missing"), exit_code=2, code="E_FILE")
     cli.fails("--dir", cli.path("bob"), "join", exit_code=2, code="E_USAGE")
     cli.section("Token for the wrong role")
-    for_hub = token(cli, "for-hub", "--hub")
+    for_hub = token(cli, "for-hub", "--hub", "--name", "hub-b")
     cli.fails(*bob, for_hub, exit_code=4, code="E_TOKEN_INVALID")
     cli.fails(*bob, good, "--hub", exit_code=4, code="E_TOKEN_INVALID")
     cli.section("Used or expired token")

@@ -124,7 +124,7 @@ def test_nodes_and_tokens_know_the_dns_name_of_every_hub(ginnel, workdir):
         make_hub(hub_a, f"{hub_a.address}:{PORT}")
         join(hub_a, alice)
         hub_b.cli("join", "--token-file", "-", "--name", "hub-b", "--no-tun", "--hub", "--listen", str(PORT),
-                  "--public", HUB_NAME, text=hub_a.cli("invite", "--hub"))
+                  "--public", HUB_NAME, text=hub_a.cli("invite", "--hub", "--name", "hub-b"))
         hub_b.up()
         assert time_until(lambda: is_registered(alice, hub_b.address)) is not None
         token = hub_a.cli("invite")
@@ -165,7 +165,8 @@ def test_relay_failover_loses_no_messages(ginnel, workdir):
         hub_a, hub_b, alice, bob = segment.nodes
         make_hub(hub_a, f"{hub_a.address}:{PORT}")
         hub_b.cli("join", "--token-file", "-", "--name", "hub-b", "--no-tun", "--hub", "--listen",
-                  str(PORT), "--public", f"{hub_b.address}:{PORT}", text=hub_a.cli("invite", "--hub"))
+                  str(PORT), "--public", f"{hub_b.address}:{PORT}",
+                  text=hub_a.cli("invite", "--hub", "--name", "hub-b"))
         hub_b.up()
         for node, other in ((alice, bob), (bob, alice)):
             node.ns.run("nft", "-f", "-", text="table inet apart { chain in { type filter hook input "

@@ -25,7 +25,8 @@ def bootstrap(cluster):
              "--public", f"{hub1.address}:{PORT}")
     start(hub1)
     hub2.run("join", "--token-file", "-", "--name", hub2.name, "--no-tun", "--hub", "--listen",
-             f"{hub2.address}:{PORT}", "--public", f"{hub2.address}:{PORT}", text=hub1.run("invite", "--hub"))
+             f"{hub2.address}:{PORT}", "--public", f"{hub2.address}:{PORT}",
+             text=hub1.run("invite", "--hub", "--name", hub2.name))
     start(hub2)
     for peer in (alice, bob):
         peer.run("join", "--token-file", "-", "--name", peer.name, text=hub1.run("invite"))

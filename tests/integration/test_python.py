@@ -140,9 +140,10 @@ def test_control_socket(ginnel, origin, peer, module_workdir):
 def test_second_hub_joins_and_revokes(api, hub, workdir):
     log = []
     with api.Node.attach(hub.dir) as first:
+        token = first.admin().invite(hub=True, name="second")
         with fails_with("E_USAGE"):
-            api.Node.join(first.admin().invite(hub=True), "second", f"{workdir}/second", hub=True)  # has no address
-        with api.Node.join(first.admin().invite(hub=True), "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
+            api.Node.join(token, "second", f"{workdir}/second", hub=True)  # has no address
+        with api.Node.join(token, "second", f"{workdir}/second", ANY_PORT, hub=True) as second, \
                 api.Node.join(first.admin().invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
                               log=lambda *line: log.append(line), receive_buffer_bytes=54_321) as leaf:
             assert 54_321 in receive_buffers()

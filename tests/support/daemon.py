@@ -101,7 +101,7 @@ def add_hub(first, name):
     hub = Daemon(first.program, os.path.join(os.path.dirname(first.dir), name))
     address = f"127.0.0.1:{free_port()}"
     hub.run("join", "--token-file", "-", "--name", name, "--hub", "--listen", address, "--public", address,
-            "--no-tun", input=first.run("invite", "--hub"))
+            "--no-tun", input=first.run("invite", "--hub", "--name", name))
     hub.up()
     return hub
 

@@ -179,7 +179,7 @@ class HubCluster:
             hub.run("config", "set", "tun.enable", "no")
         else:
             hub.run("join", "--token-file", "-", "--name", hub.name, "--no-tun", "--hub", *address_flags,
-                    text=first.run("invite", "--hub"))
+                    text=first.run("invite", "--hub", "--name", hub.name))
         for key, value in self.settings.items():
             hub.run("config", "set", key, value)
         self.start(hub)

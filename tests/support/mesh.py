@@ -186,7 +186,7 @@ class Mesh:
                 node.cli("init", "--hub", *self.network, "--name", node.name,
                          "--listen", f"[::]:{self.port}", "--public", public)
             else:
-                token = self.token_file(node.name, "--hub")
+                token = self.token_file(node.name, "--hub", "--name", node.name)
                 node.cli("join", "--hub", "--token-file", token, "--name", node.name,
                          "--listen", f"0.0.0.0:{self.port}", "--public", public)
             node.up()

@@ -33,7 +33,7 @@ Result<void, Error> FailoverDemo::start_hubs() {
   console_.heading("Create a network with three hubs");
   for (const DemoNode& hub : hubs_) {
     if (const DemoNode& first = hubs_.front(); &hub != &first) {
-      const Args invite = {"invite", "--hub"};
+      const Args invite = {"invite", "--hub", "--name", hub.name};
       if (auto result = console_.ginnel_to_file(first, invite, hub.name + ".token"); !result)
         return result;
     }

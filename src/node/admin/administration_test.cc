@@ -154,7 +154,7 @@ TEST_F(AdministrationTest, RetiringEveryOriginalHubChangesNoAccess) {
   ASSERT_TRUE(admin().tag(now(), "laptop", {}, {"role"}));
   skip_ahead(48h);
   wait(1s);
-  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  ASSERT_TRUE(add("hub-d", invite_hub("admin", "hub-d")));
   for (const char* hub : {"hub", "hub-b", "hub-c"}) {
     wait(5s);
     ASSERT_TRUE(admin().revoke(now(), hub));
@@ -182,7 +182,7 @@ TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
   skip_ahead(2h);
   force_join("hub", unused, "intruder", "intruder", kSpareAddress, /*names_sponsor=*/false);
   wait(2s);
-  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  ASSERT_TRUE(add("hub-d", invite_hub("admin", "hub-d")));
   wait(5s);
   skip_ahead(7 * 24h);  // the theft goes unnoticed
   wait(5s);
@@ -199,7 +199,7 @@ TEST_F(AdministrationTest, NewHubDoesNotLaunderWhatTheOnlyHubClaims) {
 }
 
 TEST_F(AdministrationTest, RevokingTheFirstHubDoesNotConfirmAHubFromAnExpiredToken) {
-  const std::string unused = invite({.role = Role::kHub});
+  const std::string unused = invite_hub("admin", "rogue");
   skip_ahead(2h);
   force_join("hub", unused, "rogue", "rogue", kSpareAddress);
   wait(5s);
@@ -265,7 +265,7 @@ TEST_F(AdministrationTest, SpentTokensStaySpentWhenTheirHubsAreGone) {
   stop("runner");
   skip_ahead(25h);
   wait(11min);
-  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  ASSERT_TRUE(add("hub-d", invite_hub("admin", "hub-d")));
   for (const char* hub : {"hub", "hub-b", "hub-c"}) {
     wait(5s);
     move_store("etcd");
@@ -291,7 +291,7 @@ TEST_F(AdministrationTest, NewHubNeitherVouchesForASpentEphemeralTokenNorCountsA
   inject("hub-b", sign(machines_["hub-b"]->identity.identity, lease));
   wait(2s);
 
-  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  ASSERT_TRUE(add("hub-d", invite_hub("admin", "hub-d")));
   wait(10s);
   const records::Registry& registry = at("hub-d").registry();
   ASSERT_TRUE(registry.find(forged.id()));
@@ -461,7 +461,7 @@ TEST_F(AdministrationTest, JoinerTriesAnotherHubWhileOneIsStarting) {
 
 // The local API retries after this error.
 TEST_F(AdministrationTest, NewHubInvitesAsSoonAsItHasTheRecords) {
-  ASSERT_TRUE(add("hub-d", invite({.role = Role::kHub})));
+  ASSERT_TRUE(add("hub-d", invite_hub("admin", "hub-d")));
   make_admin(*machines_["hub-d"], "hub-d");
   EXPECT_EQ(at("hub-d").admin().invite(now(), {}).error().code, Errc::kHubUnreachable);
   wait(1s);

@@ -82,7 +82,7 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
   }
 
   void set_up_network() {
-    spent_ = {invite(), invite_hub("admin")};
+    spent_ = {invite(), invite_hub("admin", "hub-d")};
     ASSERT_TRUE(add("deputy", spent_[0]) && add("hub-d", spent_[1]));
     appoint("deputy");
     if (origin_ == Origin::kRaised) raise_level();
@@ -401,9 +401,10 @@ class Adversary : public AdministeredNetwork, public ::testing::WithParamInterfa
     if (random_.chance(0.7))
       return inject(any_node(),
                     sign_hostile(*machines_["deputy"]->identity.admin_key, hostile_decision()));
-    const InviteOptions options = pick(
-        std::array{InviteOptions{.tags = {{"role", any_role()}}}, InviteOptions{.role = Role::kHub},
-                   InviteOptions{.replace = id_of(any_node()).text()}});
+    const InviteOptions options =
+        pick(std::array{InviteOptions{.tags = {{"role", any_role()}}},
+                        InviteOptions{.role = Role::kHub, .name = hostile_name()},
+                        InviteOptions{.replace = id_of(any_node()).text()}});
     if (const auto token = at("deputy").admin().invite(now(), options))
       add(hostile_name(), *token, any_hub(), new_name("intruder-"));
   }

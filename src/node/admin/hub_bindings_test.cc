@@ -156,7 +156,7 @@ TEST_F(UnboundHubTest, AdminSignsNoClaimThatIsInDoubt) {
 }
 
 TEST_F(UnboundHubTest, HubThatTheRaiseMissedIsExcludedUntilReadmitted) {
-  const std::string late = invite_hub("admin"), unused = invite_hub("admin");
+  const std::string late = invite_hub("admin", "hub-d"), unused = invite_hub("admin", "hub-e");
   ASSERT_TRUE(admin().bind_hubs(now()));
   ASSERT_TRUE(add("hub-d", late));
   ASSERT_TRUE(reaches("hub-d", "db"));

@@ -107,7 +107,7 @@ TEST_F(MeshMetadata, WriteWithoutHubReachesItThroughReader) {
 }
 
 TEST_F(MeshMetadata, LongAbsentHubDoesNotResurrectDeletedKey) {
-  add_synced("hub-b", {.role = Role::kHub});
+  add_synced("hub-b", {.role = Role::kHub, .name = "hub-b"});
   put("writer", "kept");
   put("writer", "deleted");
   expect_converges("hub-b");
@@ -123,7 +123,7 @@ TEST_F(MeshMetadata, LongAbsentHubDoesNotResurrectDeletedKey) {
 }
 
 TEST_F(MeshMetadata, NewHubRemembersDeletionsFromBeforeItsTime) {
-  add_synced("hub-b", {.role = Role::kHub});
+  add_synced("hub-b", {.role = Role::kHub, .name = "hub-b"});
   put("writer", "kept");
   put("writer", "deleted");
   expect_converges("hub-b");
@@ -133,7 +133,7 @@ TEST_F(MeshMetadata, NewHubRemembersDeletionsFromBeforeItsTime) {
   for (const char* name : {"writer", "reader"}) stop(name);
   skip_ahead(swim::metadata::kEntryTtl + 1h);
   wait(60s);
-  add_synced("hub-c", {.role = Role::kHub});
+  add_synced("hub-c", {.role = Role::kHub, .name = "hub-c"});
   stop("hub");
   for (const char* name : {"hub-c", "hub-b"}) restart(name);
   wait(120s);
@@ -199,7 +199,7 @@ class RandomMetadata : public MeshMetadata, public ::testing::WithParamInterface
 
 // Whatever crashes or is cut off, the last write to each key ends up on every member.
 TEST_P(RandomMetadata, ConvergesToLastWrites) {
-  add_synced("hub-b", {.role = Role::kHub});
+  add_synced("hub-b", {.role = Role::kHub, .name = "hub-b"});
   add_synced("writer-b", {.tags = {{"job", "write"}}});
   const std::vector<std::string> names{"writer", "writer-b", "hub", "hub-b", "reader"};
   Rng random = Rng::from_seed(static_cast<std::uint64_t>(GetParam()));

@@ -21,7 +21,7 @@ class AdministeredNetwork : public NodeTest {
     };
     machines_["hub"] = hub_;
     for (const char* name : {"hub-b", "hub-c"}) {
-      ASSERT_TRUE(add(name, invite_hub("hub")));
+      ASSERT_TRUE(add(name, invite_hub("hub", name)));
       wait(2s);
     }
     ASSERT_TRUE(add("admin", at("hub").admin().invite(now(), {}).value()));
@@ -79,15 +79,19 @@ class AdministeredNetwork : public NodeTest {
     stored.election = bootstrap_election(identity_);
     hub_ = start_hub(identity_, 1, stored);
   }
-  std::string invite_hub(const std::string& by) {
-    const std::string text = at(by).admin().invite(now(), {.role = Role::kHub}).value();
-    if (!has_unbound_hubs_) return text;
-    wire::Token token = *wire::parse_token(text);
+  std::string invite_hub(const std::string& by, const std::string& name) {
+    if (has_unbound_hubs_) return invite_unnamed_hub(by, std::nullopt);
+    return at(by).admin().invite(now(), {.role = Role::kHub, .name = name}).value();
+  }
+  std::string invite_unnamed_hub(const std::string& by, const std::optional<Address>& ipv4) {
+    wire::Token token = *wire::parse_token(
+        at(by).admin().invite(now(), {.role = Role::kHub, .name = "template"}).value());
     std::vector<records::RecordPtr> list = records::parse_records(token.records);
     auto terms = list[1]->as<records::Invitation>();
     token.secret = records::SigningKey::generate(rng_);
     terms.key = crypto::derive_public_key(token.secret);
-    terms.ipv4.reset();
+    terms.name.clear();
+    terms.ipv4 = ipv4;
     list[1] = at(by).admin_signer().sign(now(), terms).value();
     token.records = records::encode_records(list);
     return wire::encode_token(token);
@@ -216,11 +220,12 @@ class AdministeredNetwork : public NodeTest {
   }
   void force_join(const std::string& hub, const std::string& token, const std::string& label,
                   const std::string& name, const Address& ipv4, bool names_sponsor = true) {
-    // No node could start with another address than its invitation has.
+    // No node could start with another name or address than its invitation has.
     const records::RecordPtr invitation =
         records::parse_records(wire::parse_token(token)->records)[1];
-    const Address address = invitation->as<records::Invitation>().ipv4.value_or(ipv4);
-    LocalIdentity identity = force_enrollment(hub, token, name, address, names_sponsor);
+    const auto& terms = invitation->as<records::Invitation>();
+    LocalIdentity identity = force_enrollment(hub, token, terms.name.empty() ? name : terms.name,
+                                              terms.ipv4.value_or(ipv4), names_sponsor);
     inject(hub, records::parse_certificate(identity.chain)->lease);
     launch(label, std::move(identity));
   }

@@ -165,7 +165,8 @@ std::shared_ptr<TestNode> NodeTest::join_and_start(const std::string& name) {
 }
 
 std::pair<Config, LocalIdentity> NodeTest::enroll(const std::string& name, Role role) {
-  const std::string token = hub_->node->admin().invite(wire_.now(), {.role = role}).value();
+  const InviteOptions options{.role = role, .name = role == Role::kHub ? name : ""};
+  const std::string token = hub_->node->admin().invite(wire_.now(), options).value();
   LocalIdentity identity = make_identity(role, identity_.network, rng_);
   auto joined = join(token, identity, name);
   if (!joined) {

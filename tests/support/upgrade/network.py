@@ -93,7 +93,10 @@ class Network:
 
     @staticmethod
     def invite(admin, node):
-        return admin.cli("invite", *(["--hub"] if node.public_address else []))
+        if not node.public_address:
+            return admin.cli("invite")
+        # The previous release can leave a hub's name open, which the raise must then sign.
+        return admin.cli("invite", "--hub", *([] if admin.build.name == "old" else ["--name", node.name]))
 
     def guest(self, build, name, is_hub=False):
         """Returns a further node, which has not joined. All guests share one host."""

@@ -399,7 +399,7 @@ TEST_F(MultiHubTest, NetworkSurvivesLossOfFirstHub) {
   }
   ASSERT_TRUE(b_->node->admin().revoke(wire_.now(), "hub"));
   LocalIdentity fourth = new_identity(Role::kHub);
-  EXPECT_TRUE(join_at(c_, invite(b_, {.role = Role::kHub}), fourth, "hub-d"));
+  EXPECT_TRUE(join_at(c_, invite(b_, {.role = Role::kHub, .name = "hub-d"}), fourth, "hub-d"));
   EXPECT_TRUE(sees_online(*b_, "alice") && sees_online(*alice, "hub-c"));
 }
 
