@@ -31,7 +31,7 @@ class Backend;
 
 /// The terms of a token; see Admin::invite().
 struct Invitation {
-  bool hub = false;                ///< Invite a hub rather than a peer.
+  bool hub = false;                ///< Invite a hub rather than a peer. Requires `name`.
   std::uint32_t uses = 1;          ///< How many nodes may enroll, up to 100,000.
   std::chrono::seconds ttl{3600};  ///< How long the token is valid, up to one year.
   std::string name = {};           ///< The name that the node gets. Default: its own choice.

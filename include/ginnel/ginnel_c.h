@@ -230,7 +230,7 @@ GINNEL_EXPORT ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeo
 /** The terms of a token. NULL or 0 selects a field's default. */
 typedef struct ginnel_invitation {
   size_t size;             /**< Size of this struct. */
-  int hub;                 /**< Nonzero to invite a hub. */
+  int hub;                 /**< Nonzero to invite a hub. Requires `name`. */
   uint32_t uses;           /**< Default: 1. */
   int64_t ttl_ms;          /**< Default: one hour. */
   const char* name;        /**< The name that the node gets. Default: any. */

@@ -33,6 +33,7 @@ class Admin:
                replace: str | None = None, address: str | None = None) -> Future[str]:
         """Returns a token for `Node.join()`.
 
+        - `hub`: invite a hub rather than a peer. Requires `name`.
         - `ephemeral`: the nodes need no `dir`, get a suffix if their name is taken, and vanish once offline.
         - `replace`: a peer whose name, addresses and tags the new node takes over.
         - `address`: the overlay IPv4 address of the new node.

@@ -88,7 +88,7 @@ class Node(NodeHandle):
         - `listen`: the `ADDR:PORT` to bind. Defaults to the port saved in the state directory.
         - `timeout`: the time limit for enrollment.
         - `external`: if true, no threads are started and the application calls `poll()`.
-        - `hub`: enroll as a hub, with a token from `Admin.invite(hub=True)`.
+        - `hub`: enroll as a hub, with a token from `Admin.invite(hub=True, name=name)`.
         - `public_address`: the `HOST:PORT` at which others reach a new hub. Defaults to `listen`.
         - `control_socket`: serve `ginnel --dir DIR status`, `peers` and `hubs`.
         - `log`: a handler that takes a `logging` level and a line, such as `logging.getLogger().log`.

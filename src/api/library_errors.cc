@@ -14,7 +14,7 @@ struct Rewording {
 // The first entry that a clause contains replaces it. Other clauses with commands are dropped.
 constexpr Rewording kAdvice[] = {
     {"--new-identity", "join with a new token from admin().invite() and an empty Options.dir"},
-    {"invite --hub", "get a hub token from admin().invite() with `hub` set"},
+    {"invite --hub", "get a hub token from admin().invite() with `hub` and `name` set"},
     {"invite --replace", "to take over a node's name, use admin().invite() with `replace` set"},
     {"invite --cancel", "choose another address, or call admin().cancel_invite()"},
     {"invite --list", "pass a token that admin().invite() returned"},

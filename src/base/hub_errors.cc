@@ -90,7 +90,7 @@ Error make_no_witness_error() {
           "two hubs without a witness cannot fail over: the second cannot distinguish a failure of "
           "the first from a partition, so no Master is elected",
           "make an always-on peer the tiebreaker: ginnel hub promote PEER; or add a third hub: "
-          "ginnel invite --hub"};
+          "ginnel invite --hub --name NAME"};
 }
 
 std::string adapt_hint_for_hub(std::string_view hint) {

@@ -43,7 +43,7 @@ Result<void, Error> check_matches_enrollment(const ConfigFile& file,
   return mismatch(hub ? "[hub] is missing, but this node is a hub"
                       : "[hub] is present, but this node is a peer",
                   hub ? "restore the [hub] section"
-                      : "remove [hub], or join with a token from ginnel invite --hub");
+                      : "remove [hub], or join with a token from ginnel invite --hub --name NAME");
 }
 
 // Returns nullopt if the node enrolled with a token.

@@ -509,7 +509,7 @@ std::vector<Command> setup_commands() {
                     "ginnel invite --list"},
        .groups =
            {{.title = "Token",
-             .flags = {{.name = "--hub", .description = "invite a hub"},
+             .flags = {{.name = "--hub", .description = "invite a hub; requires --name"},
                        {.name = "--ttl",
                         .value = "TIME",
                         .description = "token lifetime",

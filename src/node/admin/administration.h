@@ -76,8 +76,8 @@ class Administration : Component {
 
   // --- Invitations (invitations.cc)
   // Returns a token. Errors: kUsage, kConfigValue (no hub has a public address), and for `replace`
-  // kUnknownPeer and kRevoked. A token for a hub has one use and a fixed address; if none is free,
-  // the error is kAddressInUse.
+  // kUnknownPeer and kRevoked. A token for a hub needs a name, and has one use and a fixed address;
+  // if none is free, the error is kAddressInUse.
   Result<std::string, Error> invite(Instant now, const InviteOptions& options);
   // `id` is the invitation's short id. Fails with kTokenInvalid if it is unknown, and with kUsage
   // if `revoke_nodes` would revoke a hub or this node.

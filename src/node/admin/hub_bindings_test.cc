@@ -81,6 +81,12 @@ TEST_F(HubAuthorityTest, HubsOfAFreshNetworkAreBoundFromTheStart) {
   EXPECT_EQ(admin().invite(now(), {.role = Role::kHub, .uses = 2}).error().code, Errc::kUsage);
 }
 
+TEST_F(HubAuthorityTest, TokenForAHubNeedsAName) {
+  const auto token = admin().invite(now(), {.role = Role::kHub});
+  ASSERT_FALSE(token);
+  EXPECT_EQ(token.error().code, Errc::kUsage);
+}
+
 class UnboundHubTest : public HubAuthorityTest {
  protected:
   UnboundHubTest() { has_unbound_hubs_ = true; }
@@ -167,6 +173,23 @@ TEST_F(UnboundHubTest, HubThatTheRaiseMissedIsExcludedUntilReadmitted) {
   ASSERT_TRUE(admin().readmit(now(), "hub-d"));
   wait(90s);
   EXPECT_TRUE(reaches("hub-d", "db"));
+}
+
+// Release 0.3 signs such tokens for `invite --hub --address`.
+TEST_F(UnboundHubTest, TokenThatFixesOnlyTheAddressChoosesNoNameAfterTheRaise) {
+  const Address spare = Address::v4(10, 66, 200, 9);
+  ASSERT_TRUE(add("hub-d", invite_unnamed_hub("admin", Address::v4(10, 66, 200, 8))));
+  const std::string unused = invite_unnamed_hub("admin", spare);
+  const std::string stolen = invite_unnamed_hub("admin", Address::v4(10, 66, 200, 10));
+  wait(3s);
+  raise_level();
+  EXPECT_TRUE(reaches("hub-d", "db"));
+  EXPECT_FALSE(add("mail", unused));
+
+  force_join("hub", stolen, "wiki", "wiki", spare, /*names_sponsor=*/false);
+  wait(10s);
+  EXPECT_FALSE(reaches("wiki", "db"));
+  for (const char* node : {"db", "hub-b"}) EXPECT_FALSE(at(node).holder_of("wiki")) << node;
 }
 
 TEST_F(UnboundHubTest, HubProvesItsBindingToANodeThatHasOnlyTheLevel) {

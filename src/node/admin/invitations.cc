@@ -127,6 +127,11 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                       "add --until DATE"});
   if (terms.tenure.end != 0)
     token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
+  // A thief who has a hub and its token can sign both the enrollment and the lease, so only the
+  // invitation can fix the name.
+  if (terms.role == Role::kHub && terms.name.empty())
+    return Fail(Error{Errc::kUsage, "cannot invite: a token for a hub must fix the hub's name",
+                      "ginnel invite --hub --name NAME"});
   // A hub that has just joined learns even its own standing from the others.
   if (token.hubs.empty() && authority_.hubs().empty())
     return Fail(Error{Errc::kHubUnreachable,

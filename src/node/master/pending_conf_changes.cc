@@ -31,7 +31,7 @@ Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
     return Fail(Error{Errc::kUsage, peer + " is the last hub that can be Master",
-                      "add another hub first: ginnel invite --hub"});
+                      "add another hub first: ginnel invite --hub --name NAME"});
   }
   return request;
 }

@@ -35,10 +35,7 @@ bool Authority::is_bound(const Provenance& hub) const {
   const RecordPtr invitation = current<Invitation>(hub.invitation);
   if (!invitation) return false;
   const Invitation& terms = invitation->as<Invitation>();
-  // Without a name in the invitation, the token's key signs one. In a direct invitation, that is
-  // the hub's own key.
-  if (terms.is_direct() && terms.name.empty()) return false;
-  return terms.ipv4.has_value();
+  return terms.ipv4 && !terms.name.empty();
 }
 
 // A policy can keep level() up after the key that raised it was removed. The bindings may have

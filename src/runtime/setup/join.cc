@@ -45,8 +45,8 @@ Result<void, Error> check_role(const wire::Token& token, const JoinOptions& opti
   if ((token.role == Role::kHub) == options.hub) return {};
   const char* text =
       options.hub ? "join --hub: the token is for a peer" : "join: the token is for a hub";
-  const char* hint =
-      options.hub ? "create a hub token: ginnel invite --hub" : "add --hub, --listen, --public";
+  const char* hint = options.hub ? "create a hub token: ginnel invite --hub --name NAME"
+                                 : "add --hub, --listen, --public";
   return Fail(Error{Errc::kTokenInvalid, text, hint});
 }
 

@@ -66,7 +66,8 @@ NodeSummary summarize_identity(const Identity& identity) {
 Error not_a_hub_error(const std::string& context) {
   return {
       Errc::kExists, context + ": this node is enrolled as a peer and cannot become a hub",
-      "enroll it again with a hub token: run `ginnel invite --hub` with an admin key, then "
+      "enroll it again with a hub token: run `ginnel invite --hub --name NAME` with an admin key, "
+      "then "
       "`ginnel leave --forget` and `ginnel join --hub --token-file FILE --public ADDR:PORT` here"};
 }
 
