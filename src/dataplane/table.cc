@@ -30,6 +30,10 @@ std::uint64_t host_mask(int prefix_bits) {
 ForwardingTable::ForwardingTable(std::span<const Prefix> ranges,
                                  std::vector<RelayRegistration> registrations)
     : relay_registrations_(std::move(registrations)) {
+  set_ranges(ranges);
+}
+
+void ForwardingTable::set_ranges(std::span<const Prefix> ranges) {
   std::vector<Prefix> prefixes;
   std::vector<RangeMap<std::uint32_t>::Entry> v4;
   std::vector<RangeMap<Key6>::Entry> v6;

@@ -84,9 +84,11 @@ class ForwardingTable {
   // Only host prefixes and those in `ranges` can have routes.
   ForwardingTable(std::span<const Prefix> ranges, std::vector<RelayRegistration> registrations);
 
+  // Replaces `ranges`. The caller must set or erase the routes of those that differ.
+  void set_ranges(std::span<const Prefix> ranges);
   // Without a destination, the prefix is excluded from less specific routes.
   void set_route(const Prefix& prefix, std::optional<Destination> destination);
-  // Requires a host prefix.
+  // Requires a host prefix, or one that set_ranges() has removed.
   void erase_route(const Prefix& prefix) { routes_.erase(prefix); }
   void set_origin(const Origin& origin) { origins_.set(origin.key_pair->local_index(), origin); }
   void erase_origin(wireguard::ReceiverIndex index) { origins_.erase(index); }

@@ -147,7 +147,7 @@ void Node::change_settings(const Settings& settings) {
 void Node::set_allowed(Instant now, std::optional<std::vector<Id>> allow) {
   if (state_.config.allow == allow) return;
   state_.config.allow = std::move(allow);
-  routes_.schedule_reconcile(now);
+  routes_.handle_allowlist_changed(now);
   evictor_.evict_disallowed(now);
 }
 

@@ -16,12 +16,15 @@ namespace ginnel::node {
 
 // The inputs of the forwarding table, or of the packet filter, that may have changed.
 struct ForwardingChanges {
-  bool empty() const { return !is_all && peers.empty() && sessions.empty() && contacts.empty(); }
+  bool empty() const {
+    return !is_all && peers.empty() && sessions.empty() && contacts.empty() && ranges.empty();
+  }
 
   bool is_all = false;
   std::set<Id> peers{};
   std::set<wireguard::PeerHandle> sessions{};
   std::set<Endpoint> contacts{};  // see SourceSelector
+  std::set<Prefix> ranges{};      // see RouteManager::ranges()
 };
 
 class Outputs {
@@ -69,9 +72,10 @@ class Outputs {
   void paths_changed() {
     if (forwarding_threads_) table_changes().is_all = true;
   }
-  // These update only what depends on one directory entry, session or contact.
+  // These update only what depends on one directory entry, session, contact or range.
   void forwarding_changed(const Id& peer) {
     acl_changes_.peers.insert(peer);
+    changed_peers_.insert(peer);
     if (forwarding_threads_) table_changes().peers.insert(peer);
   }
   void forwarding_changed(wireguard::PeerHandle session) {
@@ -80,6 +84,11 @@ class Outputs {
   void forwarding_changed(const Endpoint& contact) {
     if (forwarding_threads_) table_changes().contacts.insert(contact);
   }
+  void range_changed(const Prefix& range) {
+    if (forwarding_threads_) table_changes().ranges.insert(range);
+  }
+  // For the RouteManager, which evaluates those again that are routers.
+  std::set<Id> take_changed_peers() { return std::exchange(changed_peers_, {}); }
   ForwardingChanges take_table_changes() { return std::exchange(table_changes_, {}); }
   bool has_acl_changes() const { return !acl_changes_.empty(); }
   ForwardingChanges take_acl_changes() { return std::exchange(acl_changes_, {}); }
@@ -141,6 +150,7 @@ class Outputs {
   bool forwarding_threads_;
   ForwardingChanges table_changes_;
   ForwardingChanges acl_changes_;
+  std::set<Id> changed_peers_;
   std::uint64_t last_ticket_ = 0;
   std::array<std::uint64_t, static_cast<std::size_t>(DropReason::kCount)> drops_{};
   std::deque<Event> events_;

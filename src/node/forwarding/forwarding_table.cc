@@ -26,9 +26,8 @@ acl::HostRanges ForwardingTableBuilder::host_ranges() const {
   for (const Prefix& range : routes_.policy().forwarded) {
     if (!is_exit(range)) out.subnets.push_back(range);
   }
-  for (const RouteEntry& entry : routes_.entries()) {
-    const Peer* router = entry.is_accepted ? directory_.find(entry.router) : nullptr;
-    if (router) add_route(entry.range, router->record);
+  for (const RouteEntry& entry : routes_.public_entries()) {
+    if (const Peer* router = directory_.find(entry.router)) add_route(entry.range, router->record);
   }
   return out;
 }
@@ -119,7 +118,8 @@ const dataplane::ForwardingTable& ForwardingTableBuilder::update(const Forwardin
     rebuild();
     return table_;
   }
-  std::set<Prefix> stale;
+  update_ranges(changes.ranges);
+  std::set<Prefix> stale = changes.ranges;
   for (const Id& id : changes.peers) {
     update_peer(id, stale);
     if (const Session* session = find(id)) update_session(session->handle, stale);
@@ -138,32 +138,58 @@ void ForwardingTableBuilder::rebuild() {
   is_built_ = true;
   session_entries_.clear();
   peer_addresses_.clear();
+  range_routers_.clear();
   router_ranges_.clear();
   client_ranges_.clear();
 
-  std::set<Prefix> prefixes;
-  for (const auto& [range, routers] : routes_.ranges()) {
-    prefixes.insert(range);
-    for (const Id& router : routers.all) router_ranges_[router].push_back(range);
-  }
+  for (const auto& [range, routers] : routes_.ranges()) index_routers(range);
   std::vector<dataplane::RelayRegistration> relays;
   for (const auto& [handle, session] : sessions_.all()) {
     if (const auto slot = session->relay_slot())
       relays.push_back({slot->index, slot->key, to_route(RelayHop{handle, {}}).path});
     if (!session->wg_client) continue;
-    for (const Prefix& range : session->wg_client->allowed) {
-      prefixes.insert(range);
-      client_ranges_[range] = handle;
-    }
+    for (const Prefix& range : session->wg_client->allowed) client_ranges_[range] = handle;
   }
-  table_ =
-      dataplane::ForwardingTable(std::vector(prefixes.begin(), prefixes.end()), std::move(relays));
+  const std::vector<Prefix> ranges = all_ranges();
+  table_ = dataplane::ForwardingTable(ranges, std::move(relays));
 
+  std::set<Prefix> prefixes(ranges.begin(), ranges.end());
   for (const Address& own : self_.addresses) prefixes.insert(Prefix::host(own));
   for (const auto& [id, peer] : directory_.peers()) update_peer(id, prefixes);
   for (const auto& [handle, session] : sessions_.all()) update_session(handle, prefixes);
   for (const Endpoint& remote : sources_.contacts()) update_source(remote);
   for (const Prefix& prefix : prefixes) update_route(prefix);
+}
+
+// The table finds a subnet in a sorted array, which is built again only if one comes or goes.
+void ForwardingTableBuilder::update_ranges(const std::set<Prefix>& ranges) {
+  bool has_other_subnets = false;
+  for (const Prefix& range : ranges) has_other_subnets |= index_routers(range) && !range.is_host();
+  if (has_other_subnets) table_.set_ranges(all_ranges());
+}
+
+// Returns true if the range is new or gone.
+bool ForwardingTableBuilder::index_routers(const Prefix& range) {
+  const auto before = range_routers_.extract(range);
+  if (before) {
+    for (const Id& router : before.mapped()) {
+      router_ranges_.at(router).erase(range);
+      if (router_ranges_.at(router).empty()) router_ranges_.erase(router);
+    }
+  }
+  const auto current = routes_.ranges().find(range);
+  if (current == routes_.ranges().end()) return !before.empty();
+  range_routers_[range] = current->second.all;
+  for (const Id& router : current->second.all) router_ranges_[router].insert(range);
+  return before.empty();
+}
+
+std::vector<Prefix> ForwardingTableBuilder::all_ranges() const {
+  std::vector<Prefix> out;
+  out.reserve(range_routers_.size() + client_ranges_.size());
+  for (const auto& [range, routers] : range_routers_) out.push_back(range);
+  for (const auto& [range, client] : client_ranges_) out.push_back(range);
+  return out;
 }
 
 // Adds the peer's former and current routes to `stale`.

@@ -39,6 +39,7 @@ class ForwardingTableBuilder : Component {
   bool should_forward(const Session& from, const Address& destination) const;
   // Whether the table, once it is up to date, has a route to another node's address.
   bool has_route(const Address& destination) const;
+  // Omits the accepted subnets that are private, since they cannot be taken for the internet.
   acl::HostRanges host_ranges() const;
 
  private:
@@ -51,6 +52,9 @@ class ForwardingTableBuilder : Component {
   };
 
   void rebuild();
+  void update_ranges(const std::set<Prefix>& ranges);
+  bool index_routers(const Prefix& range);
+  std::vector<Prefix> all_ranges() const;
   void update_peer(const Id& id, std::set<Prefix>& stale);
   void update_session(wireguard::PeerHandle handle, std::set<Prefix>& stale);
   void update_source(const Endpoint& remote);
@@ -77,9 +81,9 @@ class ForwardingTableBuilder : Component {
   dataplane::ForwardingTable table_;
   std::map<wireguard::PeerHandle, SessionEntries> session_entries_;
   std::map<Id, std::vector<Address>> peer_addresses_;
-  // These change only with a rebuild.
-  std::map<Id, std::vector<Prefix>> router_ranges_;
-  std::map<Prefix, wireguard::PeerHandle> client_ranges_;
+  std::map<Prefix, std::vector<Id>> range_routers_;
+  std::map<Id, std::set<Prefix>> router_ranges_;           // the inverse
+  std::map<Prefix, wireguard::PeerHandle> client_ranges_;  // changes only with a rebuild
 };
 
 }  // namespace ginnel::node

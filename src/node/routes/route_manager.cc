@@ -3,8 +3,8 @@
 namespace ginnel::node {
 namespace {
 
-// Reconciliation is rate-limited because it visits every advertisement and, on a hub, sends changes
-// to every node.
+// The daemon answers RoutesChanged by comparing all routes with the kernel's, and reconciliation
+// visits every WireGuard client. A burst of changes is therefore applied in batches.
 constexpr TokenBucket kReconcileLimit{16, 250ms};
 // Polling interval while there are local WireGuard clients.
 constexpr Nanoseconds kReconcileInterval = 1s;
@@ -19,18 +19,16 @@ directory::Key router_key(const AcceptRule& rule) {
   return is_tag ? directory::tag_key(rule.via) : directory::name_key(rule.via);
 }
 
-std::vector<RouteEntry> only_accepted(std::vector<RouteEntry> entries) {
-  std::erase_if(entries, [](const RouteEntry& entry) { return !entry.is_accepted; });
-  return entries;
-}
-
 }  // namespace
 
 void RouteManager::set_policy(Instant now, RoutePolicy policy) {
   if (policy == policy_) return;
   const bool has_new_rules = policy.accept != policy_.accept;
   policy_ = std::move(policy);
-  if (has_new_rules) update_all_routers(now);
+  if (has_new_rules) {
+    holders_.clear();
+    load_all_advertisements(now);
+  }
   out_.forwarding_changed();
   reconcile(now);
 }
@@ -67,78 +65,188 @@ bool RouteManager::is_reported_online(const WgClientList::Client& client) const 
 
 // --- Lookup
 
-const Routers* RouteManager::routers_of(const Address& address) const {
-  for (const std::uint8_t length : lengths_) {
-    if (address.is_v4() && length < kAllIpv4.length) break;
-    const auto found = ranges_.find(Prefix::make(address, length));
-    if (found != ranges_.end()) return found->second.all.empty() ? nullptr : &found->second;
-  }
-  return nullptr;
-}
-
 std::optional<Id> RouteManager::next_hop(Instant now, const Address& destination) {
-  const Routers* routers = routers_of(destination);
+  const Routers* routers = table_.find(destination);
   if (!routers) return std::nullopt;
   if (routers->all.size() > 1) monitor_.record_use(now, routers->current);
   return routers->current;
 }
 
 bool RouteManager::is_allowed_source(const Id& node, const Address& source) const {
-  const Routers* routers = routers_of(source);
+  const Routers* routers = table_.find(source);
   return routers && std::ranges::count(routers->all, node) > 0;
 }
 
 // --- Node events
 
 void RouteManager::schedule_reconcile(Instant now) {
-  if (advertisements_.empty() && ranges_.empty() && entries_.empty() && pending_subnets_.empty() &&
-      policy_.advertised.empty() && wg_clients_.recorded().empty())
+  if (advertisements_.empty() && table_.empty() && policy_.advertised.empty() &&
+      wg_clients_.recorded().empty())
     return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
 }
 
+void RouteManager::handle_allowlist_changed(Instant now) {
+  mark_all_stale();
+  schedule_reconcile(now);
+}
+
 void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
   if (changes.affects_trust) {
-    update_all_routers(now);
+    load_all_advertisements(now);
     return schedule_reconcile(now);
   }
   const records::Authority& authority = trust_.authority();
   for (const records::RecordPtr& record : changes.records) {
     if (!record->get_if<records::Routes>()) continue;
     // An erased record has no entry that would tell its signer's role.
-    for (const Id& id : {authority.peer_id(record->signer), authority.hub_id(record->signer)}) {
-      if (update_router(id)) schedule_reconcile(now);
-    }
+    load_advertisement(authority.peer_id(record->signer));
+    load_advertisement(authority.hub_id(record->signer));
+    schedule_reconcile(now);
   }
 }
 
-// Returns false if the router's record cannot affect this node's routes.
-bool RouteManager::update_router(const Id& id) {
-  const bool was_expected = expected_.erase(id) > 0;
-  advertisements_.erase(id);
-  if (const records::RecordPtr record = trust_.authority().current<records::Routes>(id)) {
-    advertisements_[id] = record;
-    if (auto subnets = expected_subnets(id, record); !subnets.empty())
-      expected_[id] = std::move(subnets);
-  }
-  return was_expected || expected_.contains(id) || id == self_.id || directory_.find(id);
+void RouteManager::load_advertisement(const Id& id) {
+  const bool was_router = advertisements_.erase(id) > 0;
+  const records::RecordPtr record = trust_.authority().current<records::Routes>(id);
+  if (record) advertisements_[id] = record;
+  if (record || was_router) stale_.insert(id);
 }
 
 // The watches follow from the rules and the admins' records, so no member can add itself to them.
-void RouteManager::update_all_routers(Instant now) {
+void RouteManager::load_all_advertisements(Instant now) {
+  mark_all_stale();
   advertisements_.clear();
-  expected_.clear();
   const records::RecordSet& set = trust_.authority().set();
   for (const records::RecordPtr& record : set.select(records::kind_of<records::Routes>())) {
     const records::RecordSet::Entry& entry = *set.find(record->hash);
-    if (entry.audience != records::Audience::kNobody) update_router(entry.author->provenance.id);
+    if (entry.audience != records::Audience::kNobody)
+      load_advertisement(entry.author->provenance.id);
   }
   std::set<directory::Key> keys;
   for (const AcceptRule& rule : policy_.accept) keys.insert(router_key(rule));
   for (const WgClientList::Client& client : wg_clients_.recorded())
     keys.insert(directory::id_key(client.gateway));
   directory_service_->set_routers(now, std::move(keys));
+}
+
+void RouteManager::mark_all_stale() {
+  for (const auto& [id, record] : advertisements_) stale_.insert(id);
+}
+
+void RouteManager::mark_changed_peers_stale() {
+  for (const Id& id : out_.take_changed_peers()) {
+    if (advertisements_.contains(id)) stale_.insert(id);
+  }
+}
+
+// A router can gain or lose a name without any change to its own entry, as when a WireGuard client
+// takes the name, or the policy starts to require an approval for it.
+void RouteManager::mark_name_holders_stale() {
+  for (const AcceptRule& rule : policy_.accept) {
+    const Id holder = names_->holder_of(rule.via).value_or(NameHolder()).id;
+    const Id before = std::exchange(holders_[rule.via], holder);
+    if (before != holder) stale_.insert({before, holder});
+  }
+}
+
+// A node without routes or online WireGuard clients signs nothing.
+void RouteManager::advertise(Instant now) {
+  const wire::RouteAdvertisement next{policy_.advertised, wg_clients_.online_clients(now)};
+  const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
+  const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
+  // The record expires with the certificate in it. Other nodes also erase it at this node's end
+  // date or offboarding, so they need a new one when an admin changes either.
+  const records::Tenure tenure = trust_.authority().tenure_of(self_.provenance);
+  const bool has_new_tenure = std::exchange(advertised_tenure_, tenure).value_or(tenure) != tenure;
+  const bool is_outdated =
+      last && (has_new_tenure || self_.chain != last->as<records::Routes>().certificate);
+  if (is_same && !is_outdated) return;
+  if (auto record = records_.sign(now, self_.id, records::Routes{to_vector(self_.chain), next}))
+    advertisements_[self_.id] = record;
+}
+
+void RouteManager::handle_timeout(Instant now) {
+  mark_changed_peers_stale();
+  if (!stale_.empty()) schedule_reconcile(now);
+  if (const auto end = wg_clients_.next_end(); end && *end <= wall(now)) reconcile(now);
+  if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
+  if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
+}
+
+// --- Reconciliation
+
+void RouteManager::reconcile(Instant now) {
+  kReconcileLimit.try_consume(now, reconcile_bucket_);
+  wg_clients_.reconcile(now);
+  advertise(now);
+  // Compatibility with 0.3: its nodes find routers and gateways only by this flag.
+  directory_service_->set_global(
+      now, DirectoryService::GlobalRole::kRouter,
+      !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
+  next_reconcile_.reset();
+  if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
+  update_local_state();
+  mark_changed_peers_stale();
+  mark_name_holders_stale();
+  for (const Id& id : std::exchange(stale_, {})) update_router(id);
+  publish_changes(now);
+}
+
+RoutePolicy RouteManager::effective_policy() const {
+  RoutePolicy out = policy_;
+  for (const Prefix& range : local_endpoints_.overlay())
+    out.local.push_back({range, "for the overlay"});
+  for (const Prefix& range : out.advertised) out.local.push_back({range, "as its own route"});
+  for (const Prefix& range : sessions_.wg_client_prefixes()) {
+    out.local.push_back({range, "for a WireGuard client"});
+  }
+  return out;
+}
+
+void RouteManager::update_local_state() {
+  if (RoutePolicy policy = effective_policy(); policy != applied_) {
+    applied_ = std::move(policy);
+    std::set<Prefix> local;
+    for (const LocalRange& entry : applied_.local) local.insert(entry.range);
+    table_.set_local_ranges(std::move(local));
+    mark_all_stale();
+  }
+  std::map<Prefix, Id> gateways;
+  for (const auto& [name, client] : wg_clients_.clients().all()) {
+    if (client.gateway == self_.id) continue;
+    for (const Address& address : client.addresses)
+      gateways[Prefix::host(address)] = client.gateway;
+  }
+  table_.set_gateways(std::move(gateways));
+}
+
+void RouteManager::update_router(const Id& id) {
+  std::vector<RouteEntry> entries;
+  std::vector<Prefix> pending;
+  const auto found = advertisements_.find(id);
+  if (found != advertisements_.end() && id != self_.id) {
+    if (!admission_->verify(id) || !directory_.find(id)) {
+      pending = expected_subnets(id, found->second);
+    } else if (admission_->is_allowed(id)) {
+      entries = evaluate_routes(id, found->second);
+    }
+  }
+  table_.set_entries(id, entries);
+  table_.set_pending_subnets(id, std::move(pending));
+}
+
+std::vector<RouteEntry> RouteManager::evaluate_routes(const Id& id,
+                                                      const records::RecordPtr& record) const {
+  const auto selects_router = [&](const AcceptRule& rule) { return selects(rule, id); };
+  std::vector<RouteEntry> out;
+  for (const Prefix& range : advertisement_in(record).routes) {
+    const LocalRange* conflict = applied_.find_conflict(range);
+    out.push_back({range, id, applied_.accepts(range, selects_router),
+                   conflict ? std::optional(*conflict) : std::nullopt});
+  }
+  return out;
 }
 
 // The subnets that a rule would accept, judging by the certificate in the record. No pin confirms
@@ -159,139 +267,35 @@ std::vector<Prefix> RouteManager::expected_subnets(const Id& id,
     const auto would_accept = [&](const AcceptRule& rule) {
       return rule.applies_to(range) && would_select(rule);
     };
-    if (!is_exit(range) && std::ranges::any_of(policy_.accept, would_accept)) out.push_back(range);
+    if (is_exit(range) || applied_.find_conflict(range)) continue;
+    if (std::ranges::any_of(policy_.accept, would_accept)) out.push_back(range);
   }
   return out;
 }
 
-// A node without routes or online WireGuard clients signs nothing.
-void RouteManager::advertise(Instant now) {
-  const wire::RouteAdvertisement next{policy_.advertised, wg_clients_.online_clients(now)};
-  const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
-  const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
-  // The record expires with the certificate in it. Other nodes also erase it at this node's end
-  // date or offboarding, so they need a new one when an admin changes either.
-  const records::Tenure tenure = trust_.authority().tenure_of(self_.provenance);
-  const bool has_new_tenure = std::exchange(advertised_tenure_, tenure).value_or(tenure) != tenure;
-  const bool is_outdated =
-      last && (has_new_tenure || self_.chain != last->as<records::Routes>().certificate);
-  if (is_same && !is_outdated) return;
-  if (auto record = records_.sign(now, self_.id, records::Routes{to_vector(self_.chain), next}))
-    advertisements_[self_.id] = record;
-}
-
-void RouteManager::handle_timeout(Instant now) {
-  if (const auto end = wg_clients_.next_end(); end && *end <= wall(now)) reconcile(now);
-  if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
-  if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
-}
-
-// --- Reconciliation
-
-void RouteManager::reconcile(Instant now) {
-  kReconcileLimit.try_consume(now, reconcile_bucket_);
-  wg_clients_.reconcile(now);
-  advertise(now);
-  // Compatibility with 0.3: its nodes find routers and gateways only by this flag.
-  directory_service_->set_global(
-      now, DirectoryService::GlobalRole::kRouter,
-      !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
-  next_reconcile_.reset();
-  if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
-  const RoutePolicy policy = effective_policy();
-  const auto entries_before = std::exchange(entries_, evaluate_routes(policy));
-  const auto ranges_before = std::exchange(ranges_, build_ranges(policy));
-  const auto pending_before = std::exchange(pending_subnets_, find_pending_subnets(policy));
-  if (entries_before == entries_ && ranges_before == ranges_ && pending_before == pending_subnets_)
-    return;
-  lengths_.clear();
-  for (const auto& [range, routers] : ranges_) lengths_.insert(range.length);
-  if (!next_health_check_) next_health_check_ = now;
-  if (ranges_before != ranges_ || only_accepted(entries_before) != only_accepted(entries_))
-    out_.forwarding_changed();
-  emit(RoutesChanged{});
-}
-
-RoutePolicy RouteManager::effective_policy() const {
-  RoutePolicy out = policy_;
-  for (const Prefix& range : local_endpoints_.overlay())
-    out.local.push_back({range, "for the overlay"});
-  for (const Prefix& range : out.advertised) out.local.push_back({range, "as its own route"});
-  for (const Prefix& range : sessions_.wg_client_prefixes()) {
-    out.local.push_back({range, "for a WireGuard client"});
-  }
-  return out;
-}
-
-std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy) const {
-  std::vector<RouteEntry> out;
-  for (const auto& [id, record] : advertisements_) {
-    if (!admission_->verify(id) || !directory_.find(id) || !admission_->is_allowed(id)) continue;
-    const auto selects_router = [this, router = id](const AcceptRule& rule) {
-      return selects(rule, router);
-    };
-    for (const Prefix& range : advertisement_in(record).routes) {
-      const LocalRange* conflict = policy.find_conflict(range);
-      out.push_back({range, id, policy.accepts(range, selects_router),
-                     conflict ? std::optional(*conflict) : std::nullopt});
-    }
-  }
-  return out;
-}
-
-std::set<Prefix> RouteManager::find_pending_subnets(const RoutePolicy& policy) const {
-  std::set<Prefix> out;
-  for (const auto& [id, subnets] : expected_) {
-    if (id == self_.id || directory_.find(id)) continue;
-    for (const Prefix& range : subnets) {
-      if (!policy.find_conflict(range)) out.insert(range);
-    }
-  }
-  return out;
-}
-
-std::map<Prefix, Routers> RouteManager::build_ranges(const RoutePolicy& policy) const {
-  std::map<Prefix, Routers> out;
-  for (const RouteEntry& entry : entries_) {
-    if (entry.is_accepted && !entry.conflict) out[entry.range].all.push_back(entry.router);
-  }
-  std::vector<Prefix> routed;
-  for (auto& [range, routers] : out) {
-    routers.current = select_router(range, routers.all);
-    routed.push_back(range);
-  }
-  for (const LocalRange& local : policy.local) {
-    if (any_covers(routed, local.range)) out[local.range] = {};
-  }
-  for (const auto& [name, client] : wg_clients_.clients().all()) {
-    if (client.gateway == self_.id) continue;
-    for (const Address& address : client.addresses) {
-      out[Prefix::host(address)] = {{client.gateway}, client.gateway};
-    }
-  }
-  return out;
-}
-
-// Keeps the current router, since switching breaks masqueraded connections.
-Id RouteManager::select_router(const Prefix& range, const std::vector<Id>& routers) const {
-  const auto before = ranges_.find(range);
-  if (before != ranges_.end() && std::ranges::count(routers, before->second.current) > 0) {
-    return before->second.current;
-  }
-  return *std::ranges::max_element(routers, {}, [&](const Id& router) {
-    return directory_.find(router)->is_online() || registered_->is_registered(router);
+void RouteManager::publish_changes(Instant now) {
+  const RouteTable::Changes changes = table_.commit([&](const Id& router) {
+    const Peer* peer = directory_.find(router);
+    return (peer && peer->is_online()) || registered_->is_registered(router);
   });
+  if (!changes.has_any) return;
+  for (const Prefix& range : changes.ranges) out_.range_changed(range);
+  // The packet filter must tell a public subnet from the internet, and knows the exit nodes. No
+  // other route concerns it.
+  if (changes.has_public_entries) out_.forwarding_changed();
+  if (!next_health_check_ && !table_.redundant_ranges().empty()) next_health_check_ = now;
+  emit(RoutesChanged{});
 }
 
 void RouteManager::check_routers(Instant now) {
   next_health_check_.reset();
-  for (auto& [range, routers] : ranges_) {
-    if (routers.all.size() < 2) continue;
+  for (const Prefix& range : table_.redundant_ranges()) {
+    const Routers& routers = table_.ranges().at(range);
     next_health_check_ = now + RouterMonitor::kInterval;
     const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
     if (!next || next->record.id == routers.current) continue;
-    routers.current = next->record.id;
-    out_.paths_changed();
+    table_.set_current(range, next->record.id);
+    out_.range_changed(range);
     emit(RoutesChanged{});
   }
 }

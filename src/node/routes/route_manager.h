@@ -1,29 +1,14 @@
 // Routes through other nodes: subnets, exit nodes and WireGuard clients. An advertised route is
 // used only if a rule accepts it from that router. Emits RoutesChanged on changes.
+// Only the routers whose record or directory entry has changed are evaluated again.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/replication/record_service.h"
-#include "node/routes/route_policy.h"
+#include "node/routes/route_table.h"
 #include "node/routes/router_monitor.h"
 #include "node/wg_clients/wg_client_manager.h"
 
 namespace ginnel::node {
-
-// A route advertised by another node.
-struct RouteEntry {
-  Prefix range;
-  Id router;
-  bool is_accepted = false;
-  std::optional<LocalRange> conflict;  // if set, the route is unusable
-  friend bool operator==(const RouteEntry&, const RouteEntry&) = default;
-};
-
-// The routers for a prefix. Traffic is accepted from all of them but sent only to `current`.
-struct Routers {
-  std::vector<Id> all;  // empty for a local range inside a route
-  Id current;
-  friend bool operator==(const Routers&, const Routers&) = default;
-};
 
 class RouteManager : Component {
  public:
@@ -45,11 +30,12 @@ class RouteManager : Component {
   void set_policy(Instant now, RoutePolicy policy);
   const RoutePolicy& policy() const { return policy_; }
   // Of the routers in the directory. A large network omits those that no rule selects.
-  const std::vector<RouteEntry>& entries() const { return entries_; }
+  const RouteTable::Entries& entries() const { return table_.entries(); }
+  const RouteTable::Entries& public_entries() const { return table_.public_entries(); }
   // The routers that entries() omits, optionally only those of one range.
   std::vector<Id> unknown_routers(const std::optional<Prefix>& range) const;
   // Accepted subnets whose router is not in the directory, as after a restart without a hub.
-  const std::set<Prefix>& pending_subnets() const { return pending_subnets_; }
+  std::set<Prefix> pending_subnets() const { return table_.pending_subnets(); }
   // Like RoutePolicy::find_conflict(), but also covers the overlay, WireGuard clients and
   // advertised routes.
   std::optional<LocalRange> find_conflict(const Prefix& range) const;
@@ -58,14 +44,15 @@ class RouteManager : Component {
   bool selects(const AcceptRule& rule, const Id& node) const;
 
   // --- Longest-prefix lookup. Certified addresses and local WireGuard clients take precedence.
-  const std::map<Prefix, Routers>& ranges() const { return ranges_; }
-  bool has_route(const Address& destination) const { return routers_of(destination) != nullptr; }
+  const std::map<Prefix, Routers>& ranges() const { return table_.ranges(); }
+  bool has_route(const Address& destination) const { return table_.find(destination) != nullptr; }
   std::optional<Id> next_hop(Instant now, const Address& destination);
   bool is_allowed_source(const Id& node, const Address& source) const;
 
   // --- Node events
   // Call when certificates or WireGuard clients change.
   void schedule_reconcile(Instant now);
+  void handle_allowlist_changed(Instant now);
   void handle_records(Instant now, const RecordChanges& changes);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
@@ -75,18 +62,20 @@ class RouteManager : Component {
   }
 
  private:
-  bool update_router(const Id& id);
-  void update_all_routers(Instant now);
-  std::vector<Prefix> expected_subnets(const Id& id, const records::RecordPtr& record) const;
+  void load_advertisement(const Id& id);
+  void load_all_advertisements(Instant now);
+  void mark_all_stale();
+  void mark_changed_peers_stale();
+  void mark_name_holders_stale();
   void reconcile(Instant now);
   void advertise(Instant now);
   RoutePolicy effective_policy() const;
-  std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy) const;
-  std::set<Prefix> find_pending_subnets(const RoutePolicy& policy) const;
-  std::map<Prefix, Routers> build_ranges(const RoutePolicy& policy) const;
-  Id select_router(const Prefix& range, const std::vector<Id>& routers) const;
+  void update_local_state();
+  void update_router(const Id& id);
+  std::vector<RouteEntry> evaluate_routes(const Id& id, const records::RecordPtr& record) const;
+  std::vector<Prefix> expected_subnets(const Id& id, const records::RecordPtr& record) const;
+  void publish_changes(Instant now);
   void check_routers(Instant now);
-  const Routers* routers_of(const Address& address) const;
 
   Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
@@ -97,14 +86,13 @@ class RouteManager : Component {
   WgClientManager& wg_clients_;
   RecordService& records_;
   std::map<Id, records::RecordPtr> advertisements_;  // of members
-  std::map<Id, std::vector<Prefix>> expected_;       // the nonempty results of expected_subnets()
+  std::set<Id> stale_;                 // the routers that the next reconciliation evaluates
+  std::map<std::string, Id> holders_;  // of the names in the rules, as last evaluated
   std::optional<records::Tenure> advertised_tenure_;
   RouterMonitor monitor_;
   RoutePolicy policy_;
-  std::vector<RouteEntry> entries_;
-  std::set<Prefix> pending_subnets_;
-  std::map<Prefix, Routers> ranges_;
-  std::set<std::uint8_t, std::greater<>> lengths_;  // prefix lengths in ranges_
+  RoutePolicy applied_;  // the effective policy, as last evaluated
+  RouteTable table_;
   std::optional<Instant> next_reconcile_, next_health_check_;
   Instant reconcile_bucket_;
 };

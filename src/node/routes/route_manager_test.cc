@@ -152,7 +152,8 @@ TEST_F(Routing, RejectsForgedAndReplayedAdvertisements) {
       {forgery::tamper(*genuine, records::Routes{gw_->identity.chain, {{kAllIpv4}}})});
   attacker->send_records({signed_by(gw_->identity, 1)});
   run_for(2s);
-  EXPECT_EQ(alice_->node->routes().entries().at(0).range, kOffice);
+  ASSERT_FALSE(alice_->node->routes().entries().empty());
+  EXPECT_EQ(alice_->node->routes().entries().begin()->range, kOffice);
   gw_->host->down = true;  // or it would supersede the record
   attacker->send_records({genuine});
   run_for(2s);
