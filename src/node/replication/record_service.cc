@@ -15,6 +15,11 @@ constexpr Nanoseconds kRecordExpiryInterval = 10min;
 // A longer proof continues after the next rejection. This fits the receiver's work budget.
 constexpr std::size_t kProofFramesMax = 4;
 constexpr Nanoseconds kProofCost = 10ms;
+// A revocation is repeated this long after its arrival, and then at doubling intervals.
+constexpr Nanoseconds kFirstRepeatDelay = 1s;
+constexpr Nanoseconds kRepeatDelayMax = 16s;
+// Of more than these, the older ones travel only on the control stream.
+constexpr std::size_t kRepeatedRecordsMax = 16;
 // Further frames are dropped, and their recipients ask again.
 constexpr std::size_t kHeldFramesMax = 1024;
 // A single mismatch is normal while records are in flight.
@@ -63,6 +68,13 @@ std::string describe_unreadable(const records::Authority& authority,
   return "this release cannot read the " + std::string(record.kind_name()) + " record " +
          records::short_id(record.hash) + ", signed by " + signer_name(authority, record.signer) +
          " at " + rfc3339(records::to_wall(record.time));
+}
+
+// A removal is accepted only together with its list of kept records.
+bool is_part_of_revocation(const records::Record& record) {
+  return record.get_if<records::Revocation>() || record.get_if<records::Cancellation>() ||
+         record.get_if<records::Offboarding>() || record.get_if<records::Removal>() ||
+         record.get_if<records::KeptRecords>();
 }
 
 bool can_restore_access(const records::Record& record) {
@@ -164,6 +176,7 @@ void RecordService::commit(const Id& source) {
       location_ticket_ = pending_ticket_;
     if (type == kAdded) {
       distribute(record, source, *pending_ticket_);
+      if (is_part_of_revocation(*record) && (config_.hub || !is_new_)) add_repeated(record, source);
     } else {
       replicator_.announce(*record, Id());
     }
@@ -179,6 +192,39 @@ void RecordService::distribute(const RecordPtr& record, const Id& source, std::u
   withheld_.emplace(ticket, record);
   replicator_.withhold(record->hash);
   if (record->is_administrative()) replicator_.announce(*record, source);
+}
+
+// A node that has exhausted its budget at a neighbor gets its control stream held back, with any
+// revocation in it. It cannot notice that, because the stream's data is still acknowledged. Frames
+// are charged to another class, so recent revocations are also repeated in PROOF frames.
+void RecordService::add_repeated(const RecordPtr& record, const Id& source) {
+  if (repeated_.size() >= kRepeatedRecordsMax) repeated_.erase(repeated_.begin());
+  repeated_.push_back({record, source.is_hub()});
+  has_new_repeated_ = true;
+}
+
+// A hub has thousands of links, on most of which a repetition would be wasted. Their heartbeats
+// show where the records differ. A link between two peers has no heartbeats.
+bool RecordService::may_lack(const Id& peer, const Repeated& repeated) const {
+  if (mismatches_.contains(peer)) return true;
+  if (config_.hub) return false;
+  return !peer.is_hub() || !repeated.is_from_hub;
+}
+
+void RecordService::repeat_revocations(Instant now) {
+  for (const auto& [handle, session] : sessions_.all()) {
+    if (!session->id || !session->is_ready() || !is_worth_syncing(*session)) continue;
+    std::vector<RecordPtr> list;
+    for (const Repeated& repeated : repeated_) {
+      if (may_lack(*session->id, repeated)) list.push_back(repeated.record);
+    }
+    send_proof_frames(*session, list);
+  }
+  repeat_at_ = now + repeat_delay_;
+  repeat_delay_ *= 2;
+  if (repeat_delay_ <= kRepeatDelayMax) return;
+  repeat_at_.reset();
+  repeated_.clear();
 }
 
 void RecordService::log(const records::Record& record) {
@@ -442,9 +488,13 @@ void RecordService::send_proof(Instant now, Session& session) {
   if (work_.is_exhausted(now, payer, WorkClass::kBulk))
     return out_.count_drop(DropReason::kRequestLimit);
   work_.charge(now, payer, WorkClass::kBulk, kProofCost);
+  send_proof_frames(session, proof());
+}
+
+void RecordService::send_proof_frames(Session& session, std::span<const RecordPtr> list) {
   std::vector<std::vector<RecordPtr>> frames;
   std::size_t size = kFrameRecordsBytes;
-  for (const RecordPtr& record : proof()) {
+  for (const RecordPtr& record : list) {
     size += record->size;
     if (size > kFrameRecordsBytes) {
       frames.emplace_back();
@@ -498,6 +548,10 @@ RecordChanges RecordService::take_changes(Instant now) {
     has_departures_ = false;
     changes_.affects_trust = true;
   }
+  if (std::exchange(has_new_repeated_, false)) {
+    repeat_delay_ = kFirstRepeatDelay;
+    repeat_at_ = earlier(repeat_at_, now + kFirstRepeatDelay);
+  }
   return std::exchange(changes_, {});
 }
 
@@ -510,6 +564,7 @@ void RecordService::handle_timeout(Instant now) {
     check_unreadable();
     commit(self_.id);
   }
+  if (repeat_at_ && *repeat_at_ <= now) repeat_revocations(now);
   for (const Id& peer : replicator_.take_ready(now)) {
     if (const Session* session = find(peer)) wake(*session);
   }
@@ -517,8 +572,8 @@ void RecordService::handle_timeout(Instant now) {
 
 std::optional<Instant> RecordService::next_timeout() const {
   if (!changes_.empty()) return Instant{};
-  if (!has_departures_) return replicator_.next_timeout();
-  return earlier(kDepartureLimit.next_allowed(departures_bucket_), replicator_.next_timeout());
+  const std::optional<Instant> next = earlier(repeat_at_, replicator_.next_timeout());
+  return has_departures_ ? earlier(kDepartureLimit.next_allowed(departures_bucket_), next) : next;
 }
 
 }  // namespace ginnel::node

@@ -132,14 +132,24 @@ class RecordService : Component {
     std::vector<records::RecordPtr> list;
   };
 
+  // A recent revocation.
+  struct Repeated {
+    records::RecordPtr record;
+    bool is_from_hub = false;
+  };
+
   void commit(const Id& source);
   void distribute(const records::RecordPtr& record, const Id& source, std::uint64_t ticket);
+  void add_repeated(const records::RecordPtr& record, const Id& source);
+  bool may_lack(const Id& peer, const Repeated& repeated) const;
+  void repeat_revocations(Instant now);
   void release_through(std::uint64_t ticket);
   void log(const records::Record& record);
   std::size_t count_synced_hubs() const;
   void update_completeness();
   bool is_worth_syncing(const Session& session) const;
   std::vector<records::RecordPtr> proof() const;
+  void send_proof_frames(Session& session, std::span<const records::RecordPtr> list);
 
   const LocalIdentity& own_;
   records::Authority& authority_;
@@ -154,6 +164,10 @@ class RecordService : Component {
   std::optional<std::uint64_t> location_ticket_;
   std::set<records::Hash> undelivered_;
   std::map<Id, std::pair<records::SetDigest, int>> mismatches_;  // consecutive equal heartbeats
+  std::vector<Repeated> repeated_;
+  bool has_new_repeated_ = false;  // so that the repetitions start over
+  std::optional<Instant> repeat_at_;
+  Nanoseconds repeat_delay_{};
   PolicyLoss loss_ = PolicyLoss::kNone;
   records::RecordPtr blocking_record_;  // the newest of them
   bool has_reached_checkpoint_ = true;

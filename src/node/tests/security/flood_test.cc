@@ -433,6 +433,39 @@ TEST_F(FloodTest, ThrottledNodeKeepsItsLockAndLosesNoMessage) {
   EXPECT_FALSE(has_event<LockEnded>([](const auto&) { return true; }));
 }
 
+class ThrottledLink : public FloodTest {
+ protected:
+  // Only Alice has the revocation, and `neighbor` holds back her control stream.
+  void expect_revocation_reaches(const TestNode& neighbor) {
+    auto& sessions = const_cast<SessionTable&>(alice_->node->sessions());
+    Session& session = *sessions.find(neighbor.identity.id());
+    const ByteVector filler =
+        records::encode(Message(records::message::Stored{std::vector<records::Hash>(3000)}));
+    for (int sent = 0; sent < 90; run_for(20ms))
+      sent += sessions.send_control(session, ControlType::kRecords, filler);
+    const Id revoked = bystanders_.back()->identity.id();
+    const records::RecordPtr revocation =
+        records::sign_record(*identity_.admin_key, identity_.network, forgery::header_at(wall()),
+                             records::Revocation{revoked});
+    ASSERT_TRUE(alice_->node->replication().merge(std::array{revocation}));
+    run_for(500ms);
+    ASSERT_FALSE(neighbor.node->authority().is_revoked(revoked)) << "the stream is not held back";
+    run_for(1s);
+    EXPECT_TRUE(neighbor.node->authority().is_revoked(revoked));
+  }
+};
+
+TEST_F(ThrottledLink, CarriesARevocationToAHub) { expect_revocation_reaches(*hub_); }
+
+TEST_F(ThrottledLink, CarriesARevocationToAPeerWhileTheHubIsDown) {
+  const TestNode& bob = *bystanders_.front();
+  bob.node->receiver().subscribe("probe");
+  alice_->node->messages().send_acked(now(), 9, "n0", "probe", bytes_of("x"), 20s);
+  run_for(5s);
+  hub_->host->down = true;
+  expect_revocation_reaches(bob);
+}
+
 TEST_F(FloodTest, SignerPaysForRecordsThatAnHonestPeerPassesOn) {
   records::RecordPtr last;
   const Usage usage =
