@@ -160,7 +160,9 @@ void PeerLink::share_estimates(Instant now) {
   if (receiver_) receiver_->set_rtt(path_.smoothed_rtt());
   if (!sender_) return;
   const congestion::PathStats stats = path_.stats();
-  sender_->set_path(tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats)));
+  auto params = tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats));
+  params.has_datagram_fec = has_datagram_fec_;
+  sender_->set_path(params);
 }
 
 // --- capacity

@@ -44,6 +44,8 @@ class PeerLink {
   const congestion::PathTransport& path() const { return path_; }
   // Limits duplicates and FEC relative to the data sent (link.overhead_max).
   void set_overhead_max(double ratio);
+  // Compatibility with 0.3: it does not decode FEC for flows other than TCP.
+  void set_datagram_fec(bool is_decoded) { has_datagram_fec_ = is_decoded; }
   // Discards all queued and in-flight IP packets.
   void reset_sender();
   // Returns false if the IP packet was dropped.
@@ -125,6 +127,7 @@ class PeerLink {
   double stream_bytes_ = 0, stream_overhead_bytes_ = 0;  // estimated from the loss rate
   double overhead_max_ = kTunables.redundancy.default_ratio;
   bool wants_rtt_sample_ = false;
+  bool has_datagram_fec_ = false;
   Instant polled_at_;  // earlier send timers have had their chance
   Instant last_push_;
   Instant last_arrival_;  // of a REPAIRED frame
