@@ -65,6 +65,7 @@ void TunnelEnd::send_packets(Instant now) {
     }
     if (!sends_urgent && !path.may_send(now)) break;
     const std::size_t size = sender.write(now, number, buffer_);
+    if (size == 0 && sends_urgent && !sender.is_urgent(now)) continue;  // an obsolete copy
     if (size == 0) break;
     path.on_packet_sent(now, wire_size(size), !sender.has_packet(now));
     transmit(size, false);

@@ -86,14 +86,17 @@ std::size_t PeerLink::write_repaired(Instant now, Bytes out, std::size_t overhea
                                      bool defer_bulk) {
   if (!sender_) return 0;
   std::size_t body = 0;
-  const bool sends_urgent = sender_->is_urgent(now) && path_.may_send_urgent(now);
-  if (!sends_urgent && !defer_bulk && path_.may_send_unpaced())
+  // This writes nothing if the urgent packet was a copy that has become obsolete.
+  if (sender_->is_urgent(now) && path_.may_send_urgent(now))
+    body = sender_->write(now, path_.next_number(), body_of(out));
+  if (body == 0 && !defer_bulk && path_.may_send_unpaced()) {
     body = sender_->write_real_time(now, path_.next_number(), body_of(out));
-  if (body > 0) {
-    on_packet_sent(now, tunnel_arq::Sender::kRealTimeCharge);
-    return write_header(FrameType::kRepaired, body, out);
+    if (body > 0) {
+      on_packet_sent(now, tunnel_arq::Sender::kRealTimeCharge);
+      return write_header(FrameType::kRepaired, body, out);
+    }
   }
-  if ((!defer_bulk && path_.may_send(now)) || sends_urgent)
+  if (body == 0 && !defer_bulk && path_.may_send(now))
     body = sender_->write(now, path_.next_number(), body_of(out));
   if (body == 0 && path_.wants_data_in_probe())
     body = sender_->write_probe(now, path_.next_number(), body_of(out));
