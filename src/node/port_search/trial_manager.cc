@@ -48,8 +48,8 @@ bool has_filler(const path::Trial& trial) {
 }
 
 // Whether a trial uses up this node's budget, and makes other trials wait. Any member can request
-// trials all the time, so those count only if its session carries a real part of the traffic. The
-// others get little filler from this node. A hub does not add up the traffic of its nodes at all.
+// trials all the time, so those count only if its session carries a real part of the traffic. A hub
+// does not add up the traffic of its nodes at all.
 bool counts_against_node(Instant now, const Session& session, const auto& run) {
   if (run.is_requested_here) return true;
   return PathManager::has_agent(session) && !session.path.agent->has_minor_traffic(now);
@@ -399,8 +399,11 @@ bool TrialManager::may_send_filler(const Session& session, const History& histor
          run.alternative->endpoint.address == run.current->endpoint.address;
 }
 
+// The filler that we send always counts. A member that has finished a large download could
+// otherwise have us send twice as much again, without congestion control.
 void TrialManager::charge_filler(Instant now, const Session& session, const Run& run) {
-  if (counts_against_node(now, session, run))
+  const bool is_sent = run.trial.plan().is_sender && PathManager::has_agent(session);
+  if (is_sent || counts_against_node(now, session, run))
     paths_.measurement_budget().spend(path::TrialFrame::kFillerBytes);
 }
 
