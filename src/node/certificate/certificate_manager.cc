@@ -8,7 +8,6 @@ namespace {
 constexpr Nanoseconds kRenewRetry = 60s;
 // Retry delay while no hub is online, e.g. at startup.
 constexpr Nanoseconds kNoHubRetry = 2s;
-// On timeout the old key stays in use.
 // Debounces rejections of the same address by several hubs.
 constexpr Nanoseconds kReallocationInterval = 2s;
 // How long after its enrollment a node accepts that it has lost a conflict.
@@ -207,7 +206,7 @@ void CertificateManager::finish_rotation(Instant now) {
   } else {
     store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
     result.error = Error{Errc::kFile, "key rotate: cannot store the new key",
-                         "ginnel doctor; the old key is still in use"};
+                         "ginnel doctor; the old key stays in use while the node runs"};
   }
   handle_trust_changed(now);  // this node may have been renamed during the commit
   emit(std::move(result));
