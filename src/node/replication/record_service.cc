@@ -71,10 +71,13 @@ std::string describe_unreadable(const records::Authority& authority,
 }
 
 // A removal is accepted only together with its list of kept records.
-bool is_part_of_revocation(const records::Record& record) {
-  return record.get_if<records::Revocation>() || record.get_if<records::Cancellation>() ||
-         record.get_if<records::Offboarding>() || record.get_if<records::Removal>() ||
-         record.get_if<records::KeptRecords>();
+bool is_repeated(const records::Record& record) {
+  // A hub's revocation follows confirmations of the nodes that this hub enrolled. If it overtook
+  // them, those nodes would lose their sessions and pins.
+  if (const auto* revocation = record.get_if<records::Revocation>())
+    return !revocation->id.is_hub();
+  return record.get_if<records::Cancellation>() || record.get_if<records::Offboarding>() ||
+         record.get_if<records::Removal>() || record.get_if<records::KeptRecords>();
 }
 
 bool can_restore_access(const records::Record& record) {
@@ -176,7 +179,7 @@ void RecordService::commit(const Id& source) {
       location_ticket_ = pending_ticket_;
     if (type == kAdded) {
       distribute(record, source, *pending_ticket_);
-      if (is_part_of_revocation(*record) && (config_.hub || !is_new_)) add_repeated(record, source);
+      if (is_repeated(*record) && (config_.hub || !is_new_)) add_repeated(record, source);
     } else {
       replicator_.announce(*record, Id());
     }
@@ -198,7 +201,14 @@ void RecordService::distribute(const RecordPtr& record, const Id& source, std::u
 // revocation in it. It cannot notice that, because the stream's data is still acknowledged. Frames
 // are charged to another class, so recent revocations are also repeated in PROOF frames.
 void RecordService::add_repeated(const RecordPtr& record, const Id& source) {
-  if (repeated_.size() >= kRepeatedRecordsMax) repeated_.erase(repeated_.begin());
+  if (repeated_.size() >= kRepeatedRecordsMax) {
+    // An offboarding is followed by a record for each of the owner's devices, but covers them all.
+    const auto is_offboarding = [](const Repeated& old) {
+      return old.record->get_if<records::Offboarding>() != nullptr;
+    };
+    const auto oldest = std::ranges::find_if_not(repeated_, is_offboarding);
+    repeated_.erase(oldest == repeated_.end() ? repeated_.begin() : oldest);
+  }
   repeated_.push_back({record, source.is_hub()});
   has_new_repeated_ = true;
 }

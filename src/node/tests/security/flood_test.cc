@@ -436,14 +436,13 @@ TEST_F(FloodTest, ThrottledNodeKeepsItsLockAndLosesNoMessage) {
 class ThrottledLink : public FloodTest {
  protected:
   // Only Alice has the revocation, and `neighbor` holds back her control stream.
-  void expect_revocation_reaches(const TestNode& neighbor) {
+  void revoke_behind_backlog(const TestNode& neighbor, const Id& revoked) {
     auto& sessions = const_cast<SessionTable&>(alice_->node->sessions());
     Session& session = *sessions.find(neighbor.identity.id());
     const ByteVector filler =
         records::encode(Message(records::message::Stored{std::vector<records::Hash>(3000)}));
     for (int sent = 0; sent < 90; run_for(20ms))
       sent += sessions.send_control(session, ControlType::kRecords, filler);
-    const Id revoked = bystanders_.back()->identity.id();
     const records::RecordPtr revocation =
         records::sign_record(*identity_.admin_key, identity_.network, forgery::header_at(wall()),
                              records::Revocation{revoked});
@@ -451,11 +450,22 @@ class ThrottledLink : public FloodTest {
     run_for(500ms);
     ASSERT_FALSE(neighbor.node->authority().is_revoked(revoked)) << "the stream is not held back";
     run_for(1s);
+  }
+  void expect_revocation_reaches(const TestNode& neighbor) {
+    const Id revoked = bystanders_.back()->identity.id();
+    revoke_behind_backlog(neighbor, revoked);
     EXPECT_TRUE(neighbor.node->authority().is_revoked(revoked));
   }
 };
 
 TEST_F(ThrottledLink, CarriesARevocationToAHub) { expect_revocation_reaches(*hub_); }
+
+// The confirmations that precede it wait in the stream.
+TEST_F(ThrottledLink, KeepsTheRevocationOfAHubInOrder) {
+  const Id other_hub = hub_->node->authority().hub_id(records::Key{});
+  revoke_behind_backlog(*hub_, other_hub);
+  EXPECT_FALSE(hub_->node->authority().is_revoked(other_hub));
+}
 
 TEST_F(ThrottledLink, CarriesARevocationToAPeerWhileTheHubIsDown) {
   const TestNode& bob = *bystanders_.front();
