@@ -103,15 +103,22 @@ void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
     // An erased record has no entry that would tell its signer's role.
     load_advertisement(authority.peer_id(record->signer));
     load_advertisement(authority.hub_id(record->signer));
-    schedule_reconcile(now);
   }
+  if (!stale_.empty()) schedule_reconcile(now);
 }
 
+// Any member can advertise routes. One that this node neither knows nor expects must not cost it a
+// reconciliation, and is evaluated if it enters the directory.
 void RouteManager::load_advertisement(const Id& id) {
-  const bool was_router = advertisements_.erase(id) > 0;
+  const auto matters = [&](const records::RecordPtr& record) {
+    return id == self_.id || directory_.find(id) || !expected_subnets(id, record).empty();
+  };
+  if (const auto before = advertisements_.extract(id); before && matters(before.mapped()))
+    stale_.insert(id);
   const records::RecordPtr record = trust_.authority().current<records::Routes>(id);
-  if (record) advertisements_[id] = record;
-  if (record || was_router) stale_.insert(id);
+  if (!record) return;
+  advertisements_[id] = record;
+  if (matters(record)) stale_.insert(id);
 }
 
 // The watches follow from the rules and the admins' records, so no member can add itself to them.
