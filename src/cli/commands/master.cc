@@ -203,7 +203,8 @@ std::vector<Command> master_commands() {
        .exits = {1, 3, 4, 5, 6, 9},
        .run = run_promote,
        .notes =
-           "New hubs (`ginnel invite --hub`) vote automatically. Two hubs cannot distinguish a "
+           "New hubs (`ginnel invite --hub --name NAME`) vote automatically. Two hubs cannot "
+           "distinguish a "
            "failure from a partition, so failover needs a third vote. Choose an always-on peer "
            "that does not share a machine with a hub. Such a witness never becomes Master."},
       {.name = "hub recover",
