@@ -33,6 +33,19 @@ Result<Daemon::Exit, Error> load_and_run(const DaemonOptions& options, bool is_r
   return exit;
 }
 
+// A daemon that stops while nft hangs or fails leaves only the kill switch's IPv4 route, and
+// nothing would repair it. One more attempt either loads the table, or blocks everything with
+// routes.
+void complete_kill_switch(const DaemonOptions& options) {
+  constexpr Nanoseconds kTimeout = 2s;  // fits what `down` and systemd allow for a stop
+  const KillSwitch kill_switch(options.paths.state);
+  if (!kill_switch.is_blocking() || kill_switch.is_intact()) return;
+  set_nft_deadline(io::now() + kTimeout);
+  if (const auto done = block_internet_if_configured(options.paths, read_environment); !done)
+    spdlog::error("cannot apply routes.kill_switch: {}", done.error().text);
+  set_nft_deadline(std::nullopt);
+}
+
 }  // namespace
 
 Result<void, Error> run_daemon(const DaemonOptions& options) {
@@ -46,7 +59,10 @@ Result<void, Error> run_daemon(const DaemonOptions& options) {
   };
   auto done = run(false);
   while (done && *done == Daemon::Exit::kRestart) done = run(true);
-  if (done) return {};
+  if (done) {
+    complete_kill_switch(options);
+    return {};
+  }
   Error error = done.error();
   const auto blocked =
       block_internet_if_configured(options.paths, read_environment, {join, error.code});

@@ -175,6 +175,18 @@ def test_kill_switch_that_is_turned_on_just_before_a_stop(lab, artifact):
     lab.assert_blocked()
 
 
+def test_kill_switch_blocks_after_a_stop_although_nft_hangs(lab):
+    laptop = lab.laptop
+    lab.route(*EVERYTHING)
+    nft = SlowNft(lab, laptop)
+    laptop.cli("config", "set", "routes.kill_switch", "true")
+    laptop.process.send_signal(signal.SIGHUP)
+    nft.wait()
+    laptop.process.terminate()
+    assert laptop.process.wait() == 0
+    assert not lab.leaks(*WEB)
+
+
 def test_down_gives_up_on_a_hung_nft(lab):
     laptop = lab.laptop
     lab.hub.cli("route", "add", OFFICE[0])
