@@ -27,7 +27,8 @@ Sender::PathParams Sender::PathParams::from(const congestion::PathStats& path,
           path.random_loss,
           path.loss_burst_length,
           sparse_copies,
-          has_prior ? kTunables.fec.prior_loss : 0};
+          has_prior ? kTunables.fec.prior_loss : 0,
+          path.smoothed_rtt - path.min_rtt >= kTunables.mode.standing_queue_min};
 }
 
 Sender::Sender(std::uint8_t incarnation, std::size_t capacity)

@@ -62,6 +62,7 @@ class Sender {
     double burst = 1;                             // mean loss burst length
     std::uint8_t copies = copies_for_loss(loss);  // per sparse packet
     double prior_loss = 0;                        // the least random_loss to assume at first
+    bool has_queue = false;                       // at the bottleneck
     // Compatibility with 0.3: its receiver decodes FEC only for TCP.
     bool has_datagram_fec = true;
 

@@ -31,8 +31,9 @@ bool Sender::push(Instant now, ConstBytes packet) {
   const bool is_low_rate = update_flow_rate(now, flow, packet.size());
   const bool is_datagram = inner->order == Ordering::kShortWait;
   const bool has_backlog = queues_.bytes(id) > 0;
-  if (is_low_rate) flow.download.restart(now);
+  if (is_low_rate) flow.download.start_test(now);
   flow.download.on_packet(now, has_backlog);
+  flow.download.on_path_queue(now, path_.has_queue);
   const bool is_real_time = is_datagram && !is_download(now, flow, *inner);
   if (overload_.take_retry(now)) floods_.reset();
   if (!has_backlog) floods_.reset(id);

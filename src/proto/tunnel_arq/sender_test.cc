@@ -195,6 +195,16 @@ TEST(ArqSender, StopsPacingTunnelThatIsNoDownload) {
   }
 }
 
+TEST(ArqSender, RetestsTunnelOnceWhenBottleneckQueueLasts) {
+  UdpFlow flow(kVxlanPort);
+  flow.harness.sender.set_path({.rate = 240e3, .rtt = 40ms});
+  EXPECT_TRUE(flow.run(10s, {}));
+  flow.harness.sender.set_path({.rate = 240e3, .rtt = 140ms, .has_queue = true});
+  EXPECT_TRUE(flow.run(1s, {}));
+  EXPECT_FALSE(flow.run(2s, {}));
+  for (int i = 0; i < 10; ++i) EXPECT_TRUE(flow.run(6s, {}));
+}
+
 TEST(ArqSender, KeepsPacingTunnelWithLastingBacklog) {
   UdpFlow flow(kVxlanPort);
   flow.harness.sender.set_path({.rate = 240e3, .rtt = 40ms});
