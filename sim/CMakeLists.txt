@@ -98,7 +98,7 @@ add_executable(ginnel-sim-compare compare/experiment.cc compare/ginnel_sim_compa
   compare/scenario.cc)
 target_link_libraries(ginnel-sim-compare PRIVATE ginnel_sim_links)
 ginnel_compile_as(hot ginnel-sim-compare)
-add_test(NAME compare_named COMMAND ginnel-sim-compare --named)
+add_test(NAME compare_named COMMAND ginnel-sim-compare --named --seeds=2)
 add_test(NAME compare_random COMMAND ginnel-sim-compare --seeds=4)
 # The hub handshakes first after a restart.
 add_test(NAME compare_blocked_restart COMMAND ginnel-sim-compare --seed=880044)
