@@ -82,7 +82,7 @@ void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
   const bool had_queue = seen.queued_at > now - DeliveryMeter::kWindow;
   if (has_queue) {
     seen.queued_at = now;
-    const bool was_mistaken = rtt == low || (is_lossy && had_queue);
+    const bool was_mistaken = rtt == low || (is_loaded && had_queue);
     if (was_mistaken) seen.policed_at.reset();
   } else if (is_lossy && !had_queue) {
     seen.policed_at = now;
@@ -90,7 +90,7 @@ void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
 }
 
 PathAgent::TrialReason PathAgent::trial_reason(Instant now) const {
-  if (share_.has_node_collapsed(meter_.latest_delivered()) ||
+  if (share_.has_node_collapsed(0) ||
       observations_.policed_at > now - kPolicerMemory)
     return TrialReason::kThrottled;
   return active_->path == kSocket ? TrialReason::kNone : TrialReason::kRelayed;
@@ -143,7 +143,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (reason != TrialReason::kThrottled || rate < kTcpTrialRateMin) return;
   // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
   // control builds on it.
-  if (!share_.has_node_collapsed(meter_.latest_delivered()) &&
+  if (!share_.has_node_collapsed(0) &&
       observations_.queued_at > now - kTcpTrialCalmTime)
     return;
   constexpr auto kGoal = TrialPlan::Goal::kTcp;
