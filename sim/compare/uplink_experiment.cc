@@ -96,6 +96,7 @@ class UplinkExperiment {
       source.connect(target);
       target.connect(source);
       source.scheduling_jitter = target.scheduling_jitter = kHostJitter;
+      source.starvation = scenario_.host;
       source.deliver = [this](ConstBytes packet) { deliver(packet, Direction::kReverse); };
       target.deliver = [this](ConstBytes packet) { deliver(packet, Direction::kForward); };
     }

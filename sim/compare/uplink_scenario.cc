@@ -81,6 +81,12 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
        .has_bystander = true},
       {.name = "quic-game", .mbits = 50, .rtt = 40ms, .loss = 0.005, .streams = {in_quic(game(9))}},
       {.name = "housemate", .peers = 3, .transfers = std::vector(3, kTcp), .has_bystander = true},
+      // Each pause of the host yields RTT samples far above those of a full queue.
+      {.name = "busy-host",
+       .mbits = 8,
+       .host = {.period = 400ms, .pause = 150ms, .is_irregular = true},
+       .transfers = {kTcp},
+       .has_bystander = true},
       {.name = "eight-uploads",
        .peers = 8,
        .transfers = std::vector(8, kTcp),
@@ -123,6 +129,14 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
        .streams = {kVoice},
        .flood_mbits = 4.1,
        .late_max = 0.01},
+      // There is room for the call and one copy, but not for two.
+      {.name = "thin-call",
+       .mbits = 0.256,
+       .rtt = 80ms,
+       .queue = 300ms,
+       .loss = 0.02,
+       .streams = {kVoice},
+       .settling = 0s},
       {.name = "call", .streams = {kVoice}},
   };
   for (UplinkScenario& scenario : out) scenario.seed = seed;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/instant.h"
+#include "sim/world/starvation.h"
 
 namespace ginnel::sim::compare {
 
@@ -31,6 +32,7 @@ struct UplinkScenario {
   Nanoseconds rtt = 50ms, queue = 50ms;
   Nanoseconds jitter{};  // in each direction, like the loss
   double loss = 0;
+  Starvation host{};  // of the sending node, when the transport runs alone
   std::size_t peers = 1;
   bool is_upload = true;
   // Each list is distributed over the peers, starting with the first.

@@ -20,7 +20,9 @@ struct Params {
   Nanoseconds extra_acked_max = 100ms;    // Linux bbr_extra_acked_max_us
   double queue_thresh = kPacketBytes;     // bytes; Ginnel: less is only serialization delay
   double full_queue_ratio = 0.5;          // of the recent maximum delay; Ginnel: allows for noise
-  double hidden_queue_ratio = 0.65;       // the same; Ginnel: more than the mean of jitter
+  double standing_queue_min = 1. / 3;     // of the base RTT; Ginnel: more than most jitter leaves
+  double peak_queue_ratio = 1.5;          // to the standing queue; Ginnel
+  double hidden_queue_ratio = 0.65;       // of the maximum; Ginnel: more than the mean of jitter
   double jitter_gain = 1. / 16;           // RFC 3550 section 6.4.1
   double jitter_margin = 5;           // Ginnel: the delay that jitter can explain, as a multiple
   Nanoseconds base_rtt_period = 30s;  // Ginnel: several ProbeRTTs

@@ -10,6 +10,7 @@ void QueueModel::add(Instant now, Nanoseconds rtt) {
   if (const Nanoseconds previous = std::exchange(latest_rtt_, rtt); previous > 0ns)
     jitter_ = std::lerp(jitter_, std::abs(to_seconds(rtt - previous)), kParams.jitter_gain);
   max_rtt_.add(to_seconds(rtt));
+  round_min_rtt_ = std::min(round_min_rtt_, rtt);
   mean_rtt_ = std::lerp(mean_rtt_, to_seconds(rtt), kParams.jitter_gain);
   const double noise = std::max(jitter_, to_seconds(kParams.steady_range_min));
   if (std::abs(mean_rtt_ - steady_rtt_) > noise) {
@@ -17,6 +18,13 @@ void QueueModel::add(Instant now, Nanoseconds rtt) {
     steady_events_ = 0;
   }
   update_base(now);
+}
+
+void QueueModel::on_round_start() {
+  max_rtt_.advance();
+  standing_rtt_.advance();
+  const Nanoseconds rtt = std::exchange(round_min_rtt_, Nanoseconds::max());
+  if (rtt != Nanoseconds::max()) standing_rtt_.add(to_seconds(rtt));
 }
 
 // One of many senders yields only a packet or two, which the others take up at once. A steady RTT
@@ -46,7 +54,13 @@ bool QueueModel::exceeds_jitter(Nanoseconds delay) const {
 }
 
 double QueueModel::fill_level(Nanoseconds rtt) const {
-  const double range = max_rtt_.get() - to_seconds(base_rtt_);
+  const double base = to_seconds(base_rtt_);
+  double range = max_rtt_.get() - base;
+  // A host or radio that pauses yields a few samples far above a full queue, which would then look
+  // half empty. A queue that has stood for a whole round is immune to those, so it caps the range.
+  const double standing = standing_rtt_.get() - base;
+  if (standing > kParams.standing_queue_min * base)
+    range = std::min(range, kParams.peak_queue_ratio * standing);
   return range > 0 ? to_seconds(rtt - base_rtt_) / range : 0;
 }
 

@@ -13,7 +13,7 @@ class QueueModel {
       : base_rtt_(rtt.value_or(Nanoseconds::max())) {}
 
   void add(Instant now, Nanoseconds rtt);
-  void on_round_start() { max_rtt_.advance(); }
+  void on_round_start();
   // `inflight` is the sender's share of the path, in bytes.
   void on_congestion_event(double inflight);
   // Takes the latest sample as the base RTT.
@@ -35,8 +35,10 @@ class QueueModel {
   std::optional<Instant> period_start_;
   Nanoseconds period_min_rtt_ = Nanoseconds::max();
   Nanoseconds latest_rtt_{0};
+  Nanoseconds round_min_rtt_ = Nanoseconds::max();
   // In seconds.
   MaxFilter max_rtt_;
+  MaxFilter standing_rtt_;  // of each round's minimum
   double mean_rtt_ = 0;
   double jitter_ = 0;  // the mean difference between consecutive samples
   double steady_rtt_ = 0;
