@@ -15,8 +15,13 @@ void DuplicationGuard::update(Instant now, const congestion::PathStats& path) {
   // Loss during a bulk transfer is left to congestion control.
   const bool is_bulk_loss = !suppresses_copies() && path.saturated_at > batch_start_ &&
                             path.rate > kTunables.guard.slow_rate;
-  stage_ =
-      next_stage(now, is_bulk_loss ? 0 : static_cast<double>(lost) / static_cast<double>(sent));
+  // On a thin link with a deep queue, copies make every packet late long before any is dropped.
+  // Late packets count as lost. The delay is no accident, so it needs no second batch.
+  const Nanoseconds queue_max = std::max(kTunables.duplication.dense_queue_max, path.min_rtt / 2);
+  const bool is_late = path.smoothed_rtt - path.min_rtt > queue_max;
+  const double loss = is_late ? 1 : static_cast<double>(lost) / static_cast<double>(sent);
+  stage_ = next_stage(now, is_bulk_loss ? 0 : loss);
+  if (is_late && stage_ == Stage::kSuspect) stage_ = Stage::kDraining;
   batch_start_ = now;
   sent_ = path.packets_sent;
   lost_ = path.packets_lost;

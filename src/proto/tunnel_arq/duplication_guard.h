@@ -1,5 +1,6 @@
-// On a very slow path, duplicates can cause the loss that triggers them. Under sustained heavy
-// loss, this suspends duplication as a test, and keeps it off if the loss drops substantially.
+// On a very slow path, duplicates can cause the loss that triggers them, or fill the queue. Under
+// sustained heavy loss or delay, this suspends duplication as a test, and keeps it off if that
+// helps substantially.
 #pragma once
 #include "proto/congestion/path_stats.h"
 

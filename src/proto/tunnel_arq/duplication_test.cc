@@ -55,6 +55,22 @@ TEST(DuplicationPolicy, SendsCopyIntoFullQueueOnlyAtExpenseOfOwnTransfer) {
   EXPECT_EQ(DuplicationPolicy().copies(kLater, path), 1);
 }
 
+TEST(DuplicationPolicy, StaysOffOnlyIfItsCopiesBuildTheQueue) {
+  for (const bool is_own_queue : {true, false}) {
+    congestion::PathStats path{.rate = 3e4, .min_rtt = 80ms, .loss = 0.02, .random_loss = 0.02};
+    DuplicationPolicy policy;
+    int steps_with_copies = 0;
+    bool has_copies = true;
+    for (int step = 0; step < 1200; ++step) {  // two minutes
+      path.smoothed_rtt = has_copies || !is_own_queue ? 300ms : 80ms;
+      path.packets_sent += 10;
+      has_copies = policy.copies(kLater + 100ms * step, path) > 0;
+      steps_with_copies += has_copies;
+    }
+    EXPECT_NEAR(steps_with_copies, is_own_queue ? 0 : 1200, is_own_queue ? 20 : 200);
+  }
+}
+
 TEST(DuplicationPolicy, RepeatedCongestionExtendsCooldown) {
   congestion::PathStats queued = kBurstyPath;
   queued.smoothed_rtt = 140ms;
