@@ -208,7 +208,10 @@ void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict v
   if (config_.is_to_hub && detour_ && route.path == kSocket)
     stretch = std::min(stretch, kHubDetourStretchMax);
   const bool announces = route == active_ && survey.probed_at < detour_changed_at_;
-  if (!announces && survey.probed_at > now - stretched(interval, stretch)) return;
+  // Sparse traffic pays for so few samples that one loss would delay a decision by many seconds.
+  const bool was_lost = route == active_ && active_path()->monitor.unanswered() == 1 &&
+                        survey.probed_at < now - PathMonitor::kTimeout;
+  if (!announces && !was_lost && survey.probed_at > now - stretched(interval, stretch)) return;
   survey.probed_at = now;
   // The second probe reports the result of the first to the follower.
   survey.probes = survey.result ? kFirstProbes : std::min(survey.probes + 1, kFirstProbes);
