@@ -187,6 +187,20 @@ def test_kill_switch_blocks_after_a_stop_although_nft_hangs(lab):
     assert not lab.leaks(*WEB)
 
 
+def test_ipv6_forwarding_that_another_program_enables_during_a_pass(lab):
+    hub, setting = lab.hub, "net/ipv6/conf/all/forwarding"
+    hub.ns.sysctl({setting: 0})
+    lab.route(OFFICE[1])
+    nft = SlowNft(lab, hub)
+    command = start(lab, hub, "route", "add", OFFICE[0])
+    nft.wait()
+    hub.ns.sysctl({setting: 1})
+    nft.release()
+    assert command.wait() == 0
+    hub.stop()
+    assert hub.ns.run("sysctl", "-n", setting).strip() == "1"
+
+
 def test_down_gives_up_on_a_hung_nft(lab):
     laptop = lab.laptop
     lab.hub.cli("route", "add", OFFICE[0])

@@ -58,6 +58,9 @@ Result<void, Error> HostRouter::enable(const Firewall& firewall,
 // applies to interfaces that appear later.
 Result<void, Error> HostRouter::enable_ipv6(io::InterfaceIndex device,
                                             std::span<const io::Interface> interfaces) {
+  // The firewall has been loaded since prepare(), which can take long. If another program has
+  // announced itself meanwhile, our own value would erase that, and we would later turn it off.
+  if (read_net_sysctl(kIpv6Forwarding) == 1) return {};
   for (const io::Interface& interface : interfaces) {
     const std::string directory = "ipv6/conf/" + interface.name + "/";
     if (read_net_sysctl(directory + "forwarding") == 1) journal_.record(directory + "forwarding");
