@@ -90,7 +90,7 @@ void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
 }
 
 PathAgent::TrialReason PathAgent::trial_reason(Instant now) const {
-  if (share_.has_node_collapsed(0) ||
+  if (share_.has_node_collapsed(meter_.latest_delivered()) ||
       observations_.policed_at > now - kPolicerMemory)
     return TrialReason::kThrottled;
   return active_->path == kSocket ? TrialReason::kNone : TrialReason::kRelayed;
@@ -143,7 +143,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   if (reason != TrialReason::kThrottled || rate < kTcpTrialRateMin) return;
   // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
   // control builds on it.
-  if (!share_.has_node_collapsed(0) &&
+  if (!share_.has_node_collapsed(meter_.latest_delivered()) &&
       observations_.queued_at > now - kTcpTrialCalmTime)
     return;
   constexpr auto kGoal = TrialPlan::Goal::kTcp;
