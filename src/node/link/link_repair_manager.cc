@@ -87,7 +87,7 @@ PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
   if (!repair.link)
     repair.link = std::make_unique<PeerLink>(now, rtt, first_packet_number(now, session));
   repair.link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
-  repair.link->set_datagram_fec(session.hello.negotiated().version >= 5);
+  repair.link->set_datagram_fec(session.hello.negotiated().is_current());
   if (session.is_managed() && !repair.next_review) repair.next_review = now + 1s;
   return *repair.link;
 }

@@ -29,7 +29,7 @@ constexpr Nanoseconds kTrialDialTimeout = 11s, kTrialDialInterval = 100ms;
 bool is_tcp_trial(const path::TrialPlan& plan) { return plan.goal == path::TrialPlan::Goal::kTcp; }
 
 // Compatibility with 0.3: it cannot parse this goal, so its sessions stay on throttled UDP.
-bool knows_tcp_trials(const Session& session) { return session.hello.negotiated().version >= 5; }
+bool knows_tcp_trials(const Session& session) { return session.hello.negotiated().is_current(); }
 
 std::optional<Endpoint> direct_endpoint_of(const Session& session) {
   if (session.udp_endpoint()) return session.udp_endpoint();

@@ -54,7 +54,7 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   // rate.
   const std::size_t padding = is_relay_path(from.path) ? 0 : check.padding;
   // Compatibility with 0.3: this flag keeps it from sending TCP filler that we would never confirm.
-  const bool is_overloaded = session.hello.negotiated().version < 5;
+  const bool is_overloaded = !session.hello.negotiated().is_current();
   send(session, from,
        tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding,
                               is_overloaded});
