@@ -39,7 +39,8 @@ TEST(Counter, DeliversAllStepsOverLossyLink) {
   net.run_for(10s);
   EXPECT_EQ(a.received(), 100);
   EXPECT_EQ(b.received(), 100);
-  EXPECT_GE(net["a"].path("b").get()->rtt.value(), 80ms);  // confirms that the link is used
+  EXPECT_GE(net["a"].diagnostics().path("b").get()->rtt.value(),
+            80ms);  // confirms that the link is used
 }
 
 TEST(Counter, FailsOverToRelayWhenLinkIsCut) {
@@ -52,7 +53,7 @@ TEST(Counter, FailsOverToRelayWhenLinkIsCut) {
   net.link("a", "b", {.loss = 1});
   a.step();
   EXPECT_TRUE(net.run_until([&] { return b.received() == 2; }, 30s));
-  EXPECT_EQ(net["a"].path("b").get()->kind, ginnel::PathKind::kRelayUdp);
+  EXPECT_EQ(net["a"].diagnostics().path("b").get()->kind, ginnel::PathKind::kRelayUdp);
 }
 
 TEST(Counter, WorksBehindNats) {

@@ -92,8 +92,8 @@ class Ginnel final : public System {
         require(Clock::now() < deadline, "finding a direct path");
         request(i, "");
         std::this_thread::sleep_for(10ms);
-      } while (!node_.path(name(i)).value().via.empty() ||
-               node_.subscribers(mode_).value().size() < servers);
+      } while (!node_.diagnostics().path(name(i)).value().via.empty() ||
+               node_.diagnostics().subscribers(mode_).value().size() < servers);
     }
   }
   void send(std::string_view data) override {

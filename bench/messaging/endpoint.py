@@ -30,7 +30,7 @@ class Ginnel:
 
     def connect(self, data):
         """Returns a function that sends `data`."""
-        while self.request(b"") and any(peer.via for peer in self.node.peers() if peer.name == "python-0"):
+        while self.request(b"") and any(peer.via for peer in self.node.diagnostics().peers() if peer.name == "python-0"):
             time.sleep(0.05)
         return functools.partial(self.node.send, "python-0", "python", data, None)
 

@@ -66,13 +66,13 @@ class Fleet {
   }
   void wait_for_hubs(int count) {
     wait_for_each([&](const ginnel::Node& node) {
-      return std::ranges::count(node.hubs().value(), ginnel::PeerState::kOnline,
+      return std::ranges::count(node.diagnostics().hubs().value(), ginnel::PeerState::kOnline,
                                 &ginnel::HubInfo::state) == count;
     });
   }
   void wait_for_members(int count) {
     wait_for_each([&](const ginnel::Node& node) {
-      return std::ranges::count(node.members().value(), ginnel::MemberState::kAlive,
+      return std::ranges::count(node.gossip().members().value(), ginnel::MemberState::kAlive,
                                 &ginnel::MemberInfo::state) == count;
     });
   }

@@ -15,9 +15,11 @@
 ///   }
 /// @endcode
 ///
-/// - node.h: join a network, send, receive and query status
+/// - node.h: join a network, send and receive
 /// - future.h: the result of a call that waits
 /// - admin.h: tokens, nodes and the policy
+/// - diagnostics.h: peers, hubs, paths and their subscriptions
+/// - gossip.h: members, member tags and queries
 /// - message.h: messages and requests
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
@@ -32,7 +34,9 @@
 #pragma once
 #include <ginnel/admin.h>
 #include <ginnel/connection.h>
+#include <ginnel/diagnostics.h>
 #include <ginnel/error.h>
+#include <ginnel/gossip.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>
 #include <ginnel/kv.h>

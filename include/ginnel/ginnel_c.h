@@ -220,6 +220,14 @@ GINNEL_EXPORT size_t ginnel_id(const ginnel_node* node, char* out, size_t size);
 GINNEL_EXPORT size_t ginnel_name(const ginnel_node* node, char* out, size_t size);
 /** Waits until the node has registered with a hub. After the timeout, fails with the reason. */
 GINNEL_EXPORT ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
+/** `state` is "online" (registered with a hub, or a hub itself), "offline" (no hub is reachable, or
+ * an attached node has lost its daemon) or "revoked". */
+typedef void (*ginnel_connection_fn)(void* user, const char* state);
+/** Reports the current state of the connection to the network shortly after this call, and then
+ * every change. */
+GINNEL_EXPORT ginnel_subscription* ginnel_on_connection(ginnel_node* node,
+                                                        ginnel_connection_fn handler, void* user,
+                                                        ginnel_error* error);
 
 /** @} */
 /** @name Administration
@@ -302,11 +310,6 @@ GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const v
 /** Waits until the receiving applications have handled everything queued so far. Fails with
  * GINNEL_E_TIMEOUT, or the error of a message that has failed since the previous flush. */
 GINNEL_EXPORT ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms);
-/** The result's `items` are the Id strings of the live nodes that subscribe to `channel`. Waits for
- * up to 10 s while they are unknown, then fails with GINNEL_E_HUB_UNREACHABLE. */
-GINNEL_EXPORT ginnel_future* ginnel_subscribers(ginnel_node* node, const char* channel);
-/** Like ginnel_subscribers, for the nodes that respond to requests. */
-GINNEL_EXPORT ginnel_future* ginnel_responders(ginnel_node* node, const char* channel);
 /** Sends an unreliable datagram of up to ginnel_max_datagram bytes, delivered at most once. May
  * wait up to 3 s for the hubs to look up an unknown peer. */
 GINNEL_EXPORT ginnel_future* ginnel_send_datagram(ginnel_node* node, const char* peer,
@@ -855,7 +858,7 @@ GINNEL_EXPORT int ginnel_await(ginnel_future* future, ginnel_error* error);
 GINNEL_EXPORT ginnel_node* ginnel_await_node(ginnel_future* future, ginnel_error* error);
 
 /** @} */
-/** @name Status
+/** @name Diagnostics
  * Timestamps are milliseconds since the Unix epoch.
  * @{ */
 
@@ -885,10 +888,11 @@ typedef struct ginnel_peer {
 /** Receives the status of a peer. */
 typedef void (*ginnel_peer_fn)(void* user, const ginnel_peer* peer);
 /** The result's `items` are all known peers, of type ginnel_peer. */
-GINNEL_EXPORT ginnel_future* ginnel_peers(ginnel_node* node);
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_peers(ginnel_node* node);
 /** Reports every change of the path to a peer. */
-GINNEL_EXPORT ginnel_subscription* ginnel_on_path(ginnel_node* node, ginnel_peer_fn handler,
-                                                  void* user, ginnel_error* error);
+GINNEL_EXPORT ginnel_subscription* ginnel_diagnostics_on_path(ginnel_node* node,
+                                                              ginnel_peer_fn handler, void* user,
+                                                              ginnel_error* error);
 
 /** An attempt to reach a peer over one path, as shown by `ginnel why`. */
 typedef struct ginnel_attempt {
@@ -902,7 +906,7 @@ typedef struct ginnel_attempt {
   int64_t at_ms;      /**< Time of the attempt. */
 } ginnel_attempt;
 /** The result's `items` are the attempts to reach `peer`, of type ginnel_attempt. */
-GINNEL_EXPORT ginnel_future* ginnel_why(ginnel_node* node, const char* peer);
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_why(ginnel_node* node, const char* peer);
 
 /** An address of a node outside the overlay. */
 typedef struct ginnel_endpoint {
@@ -911,8 +915,53 @@ typedef struct ginnel_endpoint {
   int is_lan;          /**< 0 for a public address. */
 } ginnel_endpoint;
 /** Asks `peer` for its endpoints. The result's `items` are of type ginnel_endpoint. */
-GINNEL_EXPORT ginnel_future* ginnel_endpoints(ginnel_node* node, const char* peer,
-                                              int64_t timeout_ms);
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_endpoints(ginnel_node* node, const char* peer,
+                                                          int64_t timeout_ms);
+
+/** The status of a hub. */
+typedef struct ginnel_hub {
+  size_t size;          /**< Size of this struct. */
+  const char* id;       /**< Empty if not yet known. */
+  const char* name;     /**< Node name. */
+  const char* state;    /**< Same values as ginnel_peer.state. */
+  const char* endpoint; /**< Network address. */
+  double rtt_seconds;   /**< Negative if unknown. */
+} ginnel_hub;
+/** The result's `items` are all known hubs, of type ginnel_hub. */
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_hubs(ginnel_node* node);
+
+/** The result's `items` are the Id strings of the live nodes that subscribe to `channel`. Waits for
+ * up to 10 s while they are unknown, then fails with GINNEL_E_HUB_UNREACHABLE. */
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_subscribers(ginnel_node* node, const char* channel);
+/** Like ginnel_diagnostics_subscribers, for the nodes that respond to requests. */
+GINNEL_EXPORT ginnel_future* ginnel_diagnostics_responders(ginnel_node* node, const char* channel);
+
+/** @} */
+/** @name Gossip
+ * @{ */
+
+/** An entry in the gossip member list, which includes this node. */
+typedef struct ginnel_member {
+  size_t size;                     /**< Size of this struct. */
+  const char* id;                  /**< Empty if not yet known. */
+  const char* name;                /**< Node name. */
+  const char* address;             /**< Overlay address and port. */
+  const char* state;               /**< alive, suspect, failed, left */
+  const char* const* tags;         /**< name, value, name, value, ..., NULL */
+  const char* const* suspected_by; /**< Member names, earliest first. */
+} ginnel_member;
+/** Receives a member list entry. */
+typedef void (*ginnel_member_fn)(void* user, const ginnel_member* member);
+/** The result's `items` are the gossip members, of type ginnel_member, sorted by name. */
+GINNEL_EXPORT ginnel_future* ginnel_gossip_members(ginnel_node* node);
+/** Reports members that join, change, become suspect, fail or leave. */
+GINNEL_EXPORT ginnel_subscription* ginnel_gossip_on_member(ginnel_node* node,
+                                                           ginnel_member_fn handler, void* user,
+                                                           ginnel_error* error);
+/** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) this node's member tags. Tags
+ * persist across restarts. Either list may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_gossip_change_tags(ginnel_node* node, const char* const* set,
+                                                       const char* const* del);
 
 /** Selects the members that get a gossip query, and when it ends. See query.h. */
 typedef struct ginnel_query_options {
@@ -931,54 +980,13 @@ typedef struct ginnel_response {
   size_t data_size; /**< Size of `data` in bytes. */
 } ginnel_response;
 /** Sends a query. The result's `items` are of type ginnel_response. `options` may be NULL. */
-GINNEL_EXPORT ginnel_future* ginnel_query(ginnel_node* node, const char* name, const void* data,
-                                          size_t size, const ginnel_query_options* options);
+GINNEL_EXPORT ginnel_future* ginnel_gossip_query(ginnel_node* node, const char* name,
+                                                 const void* data, size_t size,
+                                                 const ginnel_query_options* options);
 /** Like ginnel_on_request(), for queries with this name or prefix. */
-GINNEL_EXPORT ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name,
-                                                   ginnel_request_fn handler, void* user,
-                                                   ginnel_error* error);
-
-/** The status of a hub. */
-typedef struct ginnel_hub {
-  size_t size;          /**< Size of this struct. */
-  const char* id;       /**< Empty if not yet known. */
-  const char* name;     /**< Node name. */
-  const char* state;    /**< Same values as ginnel_peer.state. */
-  const char* endpoint; /**< Network address. */
-  double rtt_seconds;   /**< Negative if unknown. */
-} ginnel_hub;
-/** The result's `items` are all known hubs, of type ginnel_hub. */
-GINNEL_EXPORT ginnel_future* ginnel_hubs(ginnel_node* node);
-
-/** An entry in the gossip member list, which includes this node. */
-typedef struct ginnel_member {
-  size_t size;                     /**< Size of this struct. */
-  const char* id;                  /**< Empty if not yet known. */
-  const char* name;                /**< Node name. */
-  const char* address;             /**< Overlay address and port. */
-  const char* state;               /**< alive, suspect, failed, left */
-  const char* const* tags;         /**< name, value, name, value, ..., NULL */
-  const char* const* suspected_by; /**< Member names, earliest first. */
-} ginnel_member;
-/** Receives a member list entry. */
-typedef void (*ginnel_member_fn)(void* user, const ginnel_member* member);
-/** The result's `items` are the gossip members, of type ginnel_member, sorted by name. */
-GINNEL_EXPORT ginnel_future* ginnel_members(ginnel_node* node);
-/** Reports members that join, change, become suspect, fail or leave. */
-GINNEL_EXPORT ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handler,
-                                                    void* user, ginnel_error* error);
-/** `state` is "online" (registered with a hub, or a hub itself), "offline" (no hub is reachable, or
- * an attached node has lost its daemon) or "revoked". */
-typedef void (*ginnel_connection_fn)(void* user, const char* state);
-/** Reports the current state of the connection to the network shortly after this call, and then
- * every change. */
-GINNEL_EXPORT ginnel_subscription* ginnel_on_connection(ginnel_node* node,
-                                                        ginnel_connection_fn handler, void* user,
-                                                        ginnel_error* error);
-/** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) this node's member tags. Tags
- * persist across restarts. Either list may be NULL. */
-GINNEL_EXPORT ginnel_future* ginnel_change_tags(ginnel_node* node, const char* const* set,
-                                                const char* const* del);
+GINNEL_EXPORT ginnel_subscription* ginnel_gossip_on_query(ginnel_node* node, const char* name,
+                                                          ginnel_request_fn handler, void* user,
+                                                          ginnel_error* error);
 
 /** @} */
 /** @name Event loop

@@ -68,4 +68,9 @@ class GINNEL_EXPORT Lock {
   std::shared_ptr<api::HeldLock> impl_;
 };
 
+/// Options for Node::lock().
+struct LockOptions {
+  Lock::OnLost on_lost = {};  ///< Called if the lock is lost.
+};
+
 }  // namespace ginnel

@@ -161,11 +161,11 @@ GINNEL_EXPORT int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip
 /** Stores the Lifeguard health score; 0 is healthy. */
 GINNEL_EXPORT int ginnel_memberlist_health_score(ginnel_memberlist* list, int* score,
                                                  ginnel_error* error);
-/** Like ginnel_query(). */
+/** Like ginnel_gossip_query(). */
 GINNEL_EXPORT ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name,
                                                      const void* data, size_t size,
                                                      const ginnel_query_options* options);
-/** Like ginnel_on_query(). `handler` runs on the member's thread. */
+/** Like ginnel_gossip_on_query(). `handler` runs on the member's thread. */
 GINNEL_EXPORT ginnel_subscription* ginnel_memberlist_on_query(ginnel_memberlist* list,
                                                               const char* name,
                                                               ginnel_request_fn handler, void* user,

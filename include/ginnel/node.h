@@ -34,9 +34,11 @@
 #pragma once
 #include <ginnel/admin.h>
 #include <ginnel/connection.h>
+#include <ginnel/diagnostics.h>
 #include <ginnel/error.h>
 #include <ginnel/export.h>
 #include <ginnel/future.h>
+#include <ginnel/gossip.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>
 #include <ginnel/kv.h>
@@ -217,6 +219,10 @@ class GINNEL_EXPORT Node {
   /// Returns a handle for administration (see admin.h). `passphrase` decrypts this node's admin
   /// key, if that is encrypted.
   Admin admin(std::string_view passphrase = {}) { return {impl_.get(), passphrase}; }
+  /// Returns a handle to the status of peers, hubs and paths (see diagnostics.h).
+  Diagnostics diagnostics() const { return Diagnostics(impl_.get()); }
+  /// Returns a handle to the member list, member tags and queries (see gossip.h).
+  Gossip gossip() const { return Gossip(impl_.get()); }
 
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
@@ -239,7 +245,7 @@ class GINNEL_EXPORT Node {
   Result<void, Error> send(std::string_view peer, std::string_view channel, std::string_view text,
                            std::chrono::nanoseconds timeout = {});
 
-  /// Like send(), to each node in subscribers(). The slowest one sets the rate. The message is not
+  /// Like send(), to each subscriber. The slowest one sets the rate. The message is not
   /// retained for later subscribers. If there are none, on_undelivered() and flush() report
   /// kNoSubscriber. While the node cannot know them, the message waits for up to network.retain
   /// and is then reported with kHubUnreachable.
@@ -252,14 +258,6 @@ class GINNEL_EXPORT Node {
   /// Overload for text.
   Result<void, Error> publish(std::string_view channel, std::string_view text,
                               std::chrono::nanoseconds timeout = {});
-  /// Returns the live nodes, including this one, that consume or observe `channel`
-  /// and that the access rules let this node reach. Changes spread within seconds.
-  /// Waits for up to 10 s while the node cannot know them.
-  ///
-  /// Errors: kHubUnreachable, kUsage (invalid channel), kClosed.
-  Future<Result<std::vector<Id>, Error>> subscribers(std::string_view channel) const;
-  /// Like subscribers(), for on_request() handlers.
-  Future<Result<std::vector<Id>, Error>> responders(std::string_view channel) const;
 
   /// Waits until the receiving applications have handled all messages queued so far, and the
   /// replies have been sent. A handler that fails has still handled its message; use send_acked()
@@ -302,14 +300,6 @@ class GINNEL_EXPORT Node {
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::string_view text, std::chrono::nanoseconds timeout,
                                          IfUnserved unserved = IfUnserved::kFail);
-
-  /// Sends a gossip query (see query.h) and collects the responses. `name` is 1 to 64 bytes.
-  ///
-  /// Errors: kUsage (invalid name, timeout or pattern), kTooLarge, kWouldBlock (256 pending; a
-  /// canceled one counts until its timeout, since gossip still spreads it), kClosed.
-  Future<Result<QueryResult, Error>> query(std::string_view name,
-                                           std::span<const std::byte> data = {},
-                                           const QueryOptions& options = {});
 
   /// Opens a stream, which the remote application must accept within `timeout`. At most 256 streams
   /// can be open between two nodes. kAnyResponder selects the other node with a stream handler that
@@ -363,25 +353,20 @@ class GINNEL_EXPORT Node {
   /// Returns the current Master, or nullopt if there is none, as is always the case in a
   /// shared-secret network. The result includes a fencing token because a deposed Master may still
   /// be acting as one.
+  ///
+  /// All calls accept the peer name `@master`. A message to it fails with kNoQuorum if there is no
+  /// Master, and with kNotMaster if that changes first; the previous one may have consumed it.
   Future<Result<std::optional<MasterInfo>, Error>> master() const;
   /// Reports the current Master shortly after this call, and then every change.
   Subscription on_master(std::function<void(const std::optional<MasterInfo>&)> handler);
-  /// Sends an acknowledged message to the current Master. Equivalent to sending to the peer name
-  /// `@master`, which all calls accept.
-  ///
-  /// Errors: those of send_acked(), kNotMaster (the Master changed; the previous one may have
-  /// consumed the message), kNoQuorum (no Master).
-  Future<Result<void, Error>> send_master(std::string_view channel, std::span<const std::byte> data,
-                                          std::chrono::nanoseconds timeout);
   /// Acquires a distributed lock (see lock.h). `name` is 1 to 64 ASCII characters without spaces.
+  /// With a `timeout` of zero, it does not wait for another holder, but may take up to 10 s right
+  /// after a Master change.
   ///
   /// Errors: kTimeout (still held elsewhere), kNoQuorum (no Master), kSharedSecret, kUsage,
-  /// kWouldBlock (too many locks), kClosed.
+  /// kWouldBlock (too many locks, or held elsewhere and `timeout` is zero), kClosed.
   Future<Result<Lock, Error>> lock(std::string_view name, std::chrono::nanoseconds timeout,
-                                   Lock::OnLost on_lost = {});
-  /// Like lock(), but fails with kWouldBlock if the lock is held. May take up to 10 s right after a
-  /// Master change.
-  Future<Result<Lock, Error>> try_lock(std::string_view name, Lock::OnLost on_lost = {});
+                                   const LockOptions& options = {});
 
   /// Subscribes to messages on a channel. As with all on_* methods, the handler is called only
   /// while the returned Subscription is alive. Subscription::status() reports a failure to
@@ -412,8 +397,6 @@ class GINNEL_EXPORT Node {
   /// finish in time fails with kRefused. If you queue requests yourself, check
   /// Request::remaining().
   Subscription on_request(std::string_view channel, std::function<void(const Request&)> handler);
-  /// Subscribes to gossip queries (see query.h) with this name, or with a prefix followed by `*`.
-  Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
   /// Accepts incoming streams on a channel. Only the first registered handler receives them.
   Subscription on_stream(std::string_view channel, std::function<void(Stream)> handler);
   /// Reports messages that send() accepted but could not deliver. See also flush().
@@ -421,45 +404,10 @@ class GINNEL_EXPORT Node {
   /// Reports the current state of the connection to the network shortly after this call, and then
   /// every change. While the node is offline, existing direct paths to peers may still work.
   Subscription on_connection(std::function<void(ConnectionState)> handler);
-  /// Reports every change of the path to a peer.
-  Subscription on_path(std::function<void(const PeerInfo&)> handler);
-  /// Reports members that join, change, become suspect, fail or leave. Above network.watch_limit
-  /// nodes, this makes the node receive all members, and first reports those it did not know.
-  Subscription on_member(std::function<void(const MemberInfo&)> handler);
   /// Reports when a channel becomes writable again after any sending call
   /// has failed with kWouldBlock. `peer` is nil for publish(), or if the name has not been
   /// resolved.
   Subscription on_writable(std::function<void(const Id& peer, std::string_view channel)> handler);
-
-  /// Returns the status of all known peers. Above network.watch_limit nodes, those are only the
-  /// ones in use.
-  Future<Result<std::vector<PeerInfo>, Error>> peers() const;
-  /// Returns the status of all known hubs.
-  Future<Result<std::vector<HubInfo>, Error>> hubs() const;
-  /// Returns the gossip member list, including this node, sorted by name. Above
-  /// network.watch_limit nodes, it first waits up to 15 s for a hub to send the list.
-  Future<Result<std::vector<MemberInfo>, Error>> members() const;
-  /// Returns the current path to a peer, or fails with kUnknownPeer. May wait up to 3 s for the
-  /// hubs to look it up.
-  Future<Result<PathInfo, Error>> path(std::string_view peer) const;
-  /// Asks a node, which may be this one, for its public and LAN endpoints. Access rules treat this
-  /// as a request on the channel `ginnel.endpoints`.
-  ///
-  /// Errors: those of request().
-  Future<Result<PeerEndpoints, Error>> endpoints(
-      std::string_view peer, std::chrono::nanoseconds timeout = std::chrono::seconds(10));
-  /// Returns the attempts to reach a peer, as shown by `ginnel why`. Waits and fails like path().
-  Future<Result<std::vector<Attempt>, Error>> why(std::string_view peer) const;
-
-  /// Returns this node's member tags.
-  Future<Result<std::map<std::string, std::string>, Error>> tags() const;
-  /// Sets and removes member tags. Tags persist across restarts.
-  /// Tags that do not fit in 512 bytes overflow into the metadata store, and are not visible to
-  /// query filters.
-  ///
-  /// Errors: kUsage (reserved tag `role`, or that store's limits are exceeded), kClosed.
-  Future<Result<void, Error>> change_tags(const std::map<std::string, std::string>& set,
-                                          const std::vector<std::string>& del = {});
 
   /// Returns a handle to the eventually consistent store (see metadata.h).
   Metadata metadata();

@@ -2,8 +2,8 @@
 /// Gossip queries, as in serf: one small question to many members, each of which may respond once.
 ///
 /// @code
-///   auto load = node.on_query("load", [](const ginnel::Request& q) { (void)q.reply("0.4"); });
-///   auto result = other.query("load", {}, {.tags = {{"zone", "^eu-"}}}).get().value();
+///   auto load = node.gossip().on_query("load", [](const auto& q) { (void)q.reply("0.4"); });
+///   auto result = other.gossip().query("load", {}, {.tags = {{"zone", "^eu-"}}}).value();
 ///   for (const auto& response : result.responses) std::puts(response.text().c_str());
 /// @endcode
 ///

@@ -132,4 +132,10 @@ struct Attempt {
   std::chrono::system_clock::time_point at;  ///< Time of the attempt.
 };
 
+/// A change of a node's member tags or ACL tags. Other tags are kept.
+struct TagChanges {
+  std::map<std::string, std::string> set = {};  ///< The tags to add or replace.
+  std::vector<std::string> remove = {};         ///< The names of the tags to remove.
+};
+
 }  // namespace ginnel

@@ -27,7 +27,9 @@ These conventions apply throughout:
 """
 from ._admin import Admin, check_policy
 from ._call import ApplicationError, Code, GinnelError
+from ._diagnostics import Diagnostics
 from ._future import Future, start
+from ._gossip import Gossip
 from ._handle import Subscription
 from ._kv import Kv, KvCursor, KvEntries, KvEntry
 from ._lock import Lock
@@ -47,5 +49,5 @@ __version__ = version()
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
            "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter", "Memberlist", "Delegate",
-           "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin", "Future",
-           "start", "check_policy", "token_from_env", "version"]
+           "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin",
+           "Diagnostics", "Gossip", "Future", "start", "check_policy", "token_from_env", "version"]

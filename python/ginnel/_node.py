@@ -8,15 +8,17 @@ import socket
 import threading
 import warnings
 import weakref
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from . import _native, _socket, _types
 from ._admin import Admin
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
                     c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds, reject_async,
-                    retired_callbacks, to_bytes, to_pair_array, to_string_array)
-from ._future import Future, ThreadFuture, blocking, start, to_none
+                    retired_callbacks, to_bytes, to_string_array)
+from ._diagnostics import Diagnostics
+from ._future import Future, ThreadFuture, blocking, to_none
+from ._gossip import Gossip
 from ._handle import NodeHandle, Subscription
 from ._kv import Kv
 from ._lock import Lock, lost_callback
@@ -25,10 +27,9 @@ from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscripti
 from ._native import lib
 from ._outbox import Expired, Outbox, open_outbox, report_to
 from ._metadata import Metadata
-from ._query import Members, QueryResult, query_callback, start_query
 from ._socket import Connection, Identity, ListeningSocket, SocketPath, checked_port
 from ._stream import Stream
-from ._types import Attempt, Endpoints, Failed, Hub, Master, Member, Peer, Undelivered
+from ._types import Failed, Master, Undelivered
 
 _open_nodes: weakref.WeakSet[Node] = weakref.WeakSet()
 
@@ -232,6 +233,14 @@ class Node(NodeHandle):
         """Returns the `Admin` calls. `passphrase` decrypts this node's admin key, if that is encrypted."""
         return Admin(self, passphrase)
 
+    def diagnostics(self) -> Diagnostics:
+        """Returns the `Diagnostics` calls, for the status of peers, hubs and paths."""
+        return Diagnostics(self)
+
+    def gossip(self) -> Gossip:
+        """Returns the `Gossip` calls, for the member list, member tags and queries."""
+        return Gossip(self)
+
     def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0) -> None:
         """Queues a message of up to 16 MiB. Messages arrive reliably, in order per peer and channel.
 
@@ -247,7 +256,7 @@ class Node(NodeHandle):
                             raw, len(raw))
 
     def publish(self, channel: str, data: Data, timeout: float | None = 0) -> None:
-        """Like `send()`, to each node in `subscribers()`.
+        """Like `send()`, to each subscriber.
 
         `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, and `Code.HUB_UNREACHABLE`
         if the node cannot learn them within `network.retain`.
@@ -263,19 +272,6 @@ class Node(NodeHandle):
         Fails with `Code.TIMEOUT`, or with the error of a message that has failed since the previous flush.
         """
         return Future(lib.ginnel_flush(self._checked_handle(), milliseconds(timeout)), to_none)
-
-    @blocking
-    def subscribers(self, channel: str) -> Future[list[str]]:
-        """Returns the Ids of the live nodes that receive messages on `channel`. Changes take seconds to spread.
-
-        Blocks for up to 10 seconds while the node cannot know them, and then fails with `Code.HUB_UNREACHABLE`.
-        """
-        return Future(lib.ginnel_subscribers(self._checked_handle(), c_string(channel)), _types.to_ids)
-
-    @blocking
-    def responders(self, channel: str) -> Future[list[str]]:
-        """Like `subscribers()`, for the nodes that respond to requests."""
-        return Future(lib.ginnel_responders(self._checked_handle(), c_string(channel)), _types.to_ids)
 
     @blocking
     def send_datagram(self, peer: str, channel: str, data: Data) -> Future[None]:
@@ -296,7 +292,7 @@ class Node(NodeHandle):
                    timeout: float | None = 10) -> Future[list[Failed]]:
         """Sends a message to one or more peers, and waits for their handlers to process it.
 
-        Returns the failures, so an empty list means success. The peer `"@any"` selects one of `subscribers()`.
+        Returns the failures, so an empty list means success. The peer `"@any"` selects one subscriber.
         """
         names = to_string_array([peers] if isinstance(peers, str) else peers)
         call = lib.ginnel_send_acked(self._checked_handle(), names, len(names) - 1, *_call_arguments(channel, data, timeout))
@@ -307,7 +303,7 @@ class Node(NodeHandle):
                 wait_for_responder: bool = False) -> Future[Message]:
         """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
-        The peer `"@any"` selects one of `responders()`, balancing the load. If there is no responder, fails
+        The peer `"@any"` selects one responder, balancing the load. If there is no responder, fails
         with `Code.NOT_SERVED` unless `wait_for_responder` is set. `Code.REFUSED` means that an overloaded
         responder did not run the request.
         """
@@ -407,21 +403,6 @@ class Node(NodeHandle):
         function = c_callback(_native.RequestFn, dispatch)
         return self._subscribe(lib.ginnel_on_request, function, c_string(channel))
 
-    @blocking
-    def query(self, name: str, data: Data = b"", timeout: float = 5, *, members: Members = None,
-              tags: Mapping[str, str] | None = None, max_responses: int = 0) -> Future[QueryResult]:
-        """Sends a gossip query of up to about 700 bytes, and collects responses until `timeout` or `max_responses`.
-
-        It goes to all members, including this one, or to those named in `members` whose member tags contain the RE2
-        patterns in `tags`. Delivery is best effort. Access rules apply as `query/NAME`, but every member can read it.
-        Gossip takes several rounds, so allow a few seconds.
-        """
-        return start_query(lib.ginnel_query, self._checked_handle(), name, data, timeout, members, tags, max_responses)
-
-    def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
-        """Like `on_request()`, for gossip queries. A response has up to about 900 bytes; a failure sends nothing."""
-        return self._subscribe(lib.ginnel_on_query, query_callback(handler), c_string(name))
-
     def on_stream(self, channel: str, handler: Handler[Stream]) -> Subscription:
         """Calls `handler(Stream)` for each incoming stream on `channel`.
 
@@ -473,32 +454,17 @@ class Node(NodeHandle):
         return self._subscribe(lib.ginnel_on_master, function)
 
     @blocking
-    def send_master(self, channel: str, data: Data, timeout: float | None = 10) -> Future[None]:
-        """Sends a message to the current Master and waits for an application there to consume it.
-
-        Fails with `Code.NOT_MASTER` if the Master changes first. The previous Master may still have
-        consumed the message.
-        """
-        return Future(lib.ginnel_send_acked(self._checked_handle(), to_string_array(["@master"]), 1,
-                                            *_call_arguments(channel, data, timeout)), to_none)
-
-    @blocking
     def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Future[Lock]:
         """Acquires the network-wide lock `name` and returns a `Lock`.
 
         Waits indefinitely by default. When `timeout` expires, fails with `Code.TIMEOUT`, or with
         `Code.NO_QUORUM` if there is no Master. If the lock is later lost, `on_lost(GinnelError)` is
         called as a handler at least 2 seconds before the lock is granted again, unless this process is
-        stalled.
+        stalled. With a `timeout` of 0, fails with `Code.WOULD_BLOCK` if the lock is held.
         """
         lost = lost_callback(on_lost)
         call = lib.ginnel_lock_acquire(self._checked_handle(), c_string(name), milliseconds(timeout), lost, None)
         return Future(call, lambda result: Lock(result.lock, name, lost))
-
-    @blocking
-    def try_lock(self, name: str, on_lost: Handler[GinnelError] | None = None) -> Future[Lock]:
-        """Like `lock()`, but fails with `Code.WOULD_BLOCK` if the lock is already held."""
-        return start(self.lock, name, 0, on_lost)
 
     @property
     def kv(self) -> Kv:
@@ -510,36 +476,6 @@ class Node(NodeHandle):
         """The eventually consistent `Metadata` store."""
         return Metadata(self, lambda: lib.ginnel_node_metadata(self._checked_handle()))
 
-    @blocking
-    def peers(self) -> Future[list[Peer]]:
-        """Returns the known peers as a list of `Peer`."""
-        return Future(lib.ginnel_peers(self._checked_handle()), _types.to_peers)
-
-    @blocking
-    def endpoints(self, peer: str, timeout: float | None = 10) -> Future[Endpoints]:
-        """Asks `peer`, which may be this node, for its `Endpoints`. Fails like a request on `ginnel.endpoints`."""
-        return Future(lib.ginnel_endpoints(self._checked_handle(), c_string(peer), milliseconds(timeout)), _types.to_endpoints)
-
-    @blocking
-    def why(self, peer: str) -> Future[list[Attempt]]:
-        """Returns the attempts to establish a path to `peer`, as a list of `Attempt`."""
-        return Future(lib.ginnel_why(self._checked_handle(), c_string(peer)), _types.to_attempts)
-
-    @blocking
-    def hubs(self) -> Future[list[Hub]]:
-        """Returns the known hubs as a list of `Hub`."""
-        return Future(lib.ginnel_hubs(self._checked_handle()), _types.to_hubs)
-
-    @blocking
-    def members(self) -> Future[list[Member]]:
-        """Returns the gossip members, including this node, as a list of `Member`."""
-        return Future(lib.ginnel_members(self._checked_handle()), _types.to_members)
-
-    def on_path(self, handler: Handler[Peer]) -> Subscription:
-        """Calls `handler(Peer)` when the path to a peer changes."""
-        function = c_callback(_native.PeerFn, handler, _types.to_peer)
-        return self._subscribe(lib.ginnel_on_path, function)
-
     def on_connection(self, handler: Handler[str]) -> Subscription:
         """Calls `handler(state)` with the current state of the connection to the network, and after each change.
 
@@ -548,19 +484,6 @@ class Node(NodeHandle):
         """
         function = c_callback(_native.ConnectionFn, handler, bytes.decode)
         return self._subscribe(lib.ginnel_on_connection, function)
-
-    def on_member(self, handler: Handler[Member]) -> Subscription:
-        """Calls `handler(Member)` when a member joins, changes, becomes suspect, fails or leaves."""
-        function = c_callback(_native.MemberFn, handler, _types.to_member)
-        return self._subscribe(lib.ginnel_on_member, function)
-
-    @blocking
-    def change_tags(self, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> Future[None]:
-        """Sets the member tags in the dict `set` and removes those named in `remove`.
-
-        Tags persist across restarts.
-        """
-        return Future(lib.ginnel_change_tags(self._checked_handle(), to_pair_array(set), to_string_array(remove)), to_none)
 
     def run(self) -> None:
         """Blocks until `stop()`, `close()` or Ctrl-C. Inside a handler, returns immediately."""

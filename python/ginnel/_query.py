@@ -15,7 +15,7 @@ Members = str | Iterable[str] | None
 
 
 class QueryResult(NamedTuple):
-    """What `Node.query()` has collected, in the order of arrival.
+    """What `Gossip.query()` has collected, in the order of arrival.
 
     - `acks`: the names of the members that got the query, even without a handler.
     - `responses`: a dict from a member's name to its response.

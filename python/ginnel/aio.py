@@ -24,7 +24,7 @@ import weakref
 from collections.abc import Awaitable, Callable, MutableSet
 from typing import Any, Generic, ParamSpec
 
-from . import _admin, _metadata, _node, _outbox, _stream
+from . import _admin, _diagnostics, _gossip, _metadata, _node, _outbox, _stream
 from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver,
                           SendQueues, StreamReceiver, awaitable, completion, is_own_cancellation, report, resolve,
                           thread_completion, threadsafe, when_ready)
@@ -39,7 +39,7 @@ from ._socket import Connection, Identity, ListeningSocket, SocketPath
 from ._stream import CHUNK_BYTES
 from ._types import Master, Member, Peer, Undelivered
 
-__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata", "Admin"]
+__all__ = ["Node", "Receiver", "Stream", "Outbox", "Kv", "KvWatch", "Metadata", "Admin", "Diagnostics", "Gossip"]
 
 _P = ParamSpec("_P")
 
@@ -61,9 +61,8 @@ class Node:
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
     `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
 
-    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `request`, `send_acked`, `send_master`,
-    `send_datagram`, `query`, `subscribers`, `responders`, `members`, `endpoints`, `why`, `peers`, `hubs`, `master`
-    and `change_tags`.
+    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `request`, `send_acked`, `send_datagram`
+    and `master`.
     """
 
     create = _Factory(_node.Node.create)
@@ -74,18 +73,8 @@ class Node:
     wait_online = awaitable(_node.Node.wait_online)
     request = awaitable(_node.Node.request)
     send_acked = awaitable(_node.Node.send_acked)
-    send_master = awaitable(_node.Node.send_master)
     send_datagram = awaitable(_node.Node.send_datagram)
-    query = awaitable(_node.Node.query)
-    subscribers = awaitable(_node.Node.subscribers)
-    responders = awaitable(_node.Node.responders)
-    members = awaitable(_node.Node.members)
-    endpoints = awaitable(_node.Node.endpoints)
-    why = awaitable(_node.Node.why)
-    peers = awaitable(_node.Node.peers)
-    hubs = awaitable(_node.Node.hubs)
     master = awaitable(_node.Node.master)
-    change_tags = awaitable(_node.Node.change_tags)
 
     def __init__(self, node: _node.Node) -> None:
         if node.fileno() >= 0:
@@ -261,28 +250,6 @@ class Node:
         receiver._spawn(receiver.run(respond))
         return receiver
 
-    def queries(self, name: str) -> Receiver[Request]:
-        """Subscribes to gossip queries. Answer them with `Request.reply()`."""
-
-        def subscribe(add: Any) -> Subscription:
-            return self._node.on_query(name, add)
-
-        return EventReceiver(self._receivers, subscribe)
-
-    def on_query(self, name: str,
-                 handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
-        """Runs `handler` in a new task for each query, until its deadline. See `ginnel.Node.on_query()`."""
-
-        async def respond(query: Request) -> None:
-            try:
-                response: Any = await asyncio.wait_for(resolve(handler(query)), query.remaining())
-                if response is not None:
-                    query.reply(response)
-            except Exception as error:
-                report(error)
-
-        return self.queries(name)._serve(respond)
-
     def on_stream(self, channel: str, handler: Callable[[Stream], Awaitable[object]]) -> Receiver[Stream]:
         """Runs `handler` in a new task for each stream, and then closes the stream, or resets it on failure."""
 
@@ -306,14 +273,6 @@ class Node:
         """Reports the current state and then each change. See `ginnel.Node.on_connection()`."""
         return EventReceiver(self._receivers, self._node.on_connection)
 
-    def watch_members(self) -> Receiver[Member]:
-        """Reports the latest state of each member that changes."""
-        return EventReceiver(self._receivers, self._node.on_member, lambda member: member.name)
-
-    def watch_paths(self) -> Receiver[Peer]:
-        """Reports the latest state of each peer whose path changes."""
-        return EventReceiver(self._receivers, self._node.on_path, lambda peer: peer.name)
-
     def watch_master(self) -> Receiver[Master | None]:
         """Reports the current Master, and then the latest one after each change."""
         return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
@@ -321,6 +280,14 @@ class Node:
     def admin(self, passphrase: str | None = None) -> Admin:
         """See `ginnel.Node.admin()`."""
         return Admin(self._node.admin(passphrase))
+
+    def diagnostics(self) -> Diagnostics:
+        """See `ginnel.Node.diagnostics()`."""
+        return Diagnostics(self._node.diagnostics(), self._receivers)
+
+    def gossip(self) -> Gossip:
+        """See `ginnel.Node.gossip()`."""
+        return Gossip(self._node.gossip(), self._receivers)
 
     async def flush(self, timeout: float | None = None) -> None:
         """See `ginnel.Node.flush()`. If it is canceled, the next `flush()` or `close()` reports its failure."""
@@ -368,6 +335,61 @@ class Admin:
             return start(self._raw.add_key, root_key_file, name=name, root_passphrase=root_passphrase, passphrase=passphrase)
 
         await completion(await asyncio.to_thread(begin))
+
+
+class Diagnostics:
+    """Has awaitable forms of the blocking methods of `ginnel.Diagnostics`."""
+
+    peers = awaitable(_diagnostics.Diagnostics.peers)
+    hubs = awaitable(_diagnostics.Diagnostics.hubs)
+    why = awaitable(_diagnostics.Diagnostics.why)
+    endpoints = awaitable(_diagnostics.Diagnostics.endpoints)
+    subscribers = awaitable(_diagnostics.Diagnostics.subscribers)
+    responders = awaitable(_diagnostics.Diagnostics.responders)
+
+    def __init__(self, raw: _diagnostics.Diagnostics, receivers: MutableSet[Receiver[Any]]) -> None:
+        self._raw, self._receivers = raw, receivers
+
+    def watch_paths(self) -> Receiver[Peer]:
+        """Reports the latest state of each peer whose path changes."""
+        return EventReceiver(self._receivers, self._raw.on_path, lambda peer: peer.name)
+
+
+class Gossip:
+    """Has awaitable forms of the blocking methods of `ginnel.Gossip`."""
+
+    members = awaitable(_gossip.Gossip.members)
+    change_tags = awaitable(_gossip.Gossip.change_tags)
+    query = awaitable(_gossip.Gossip.query)
+
+    def __init__(self, raw: _gossip.Gossip, receivers: MutableSet[Receiver[Any]]) -> None:
+        self._raw, self._receivers = raw, receivers
+
+    def watch_members(self) -> Receiver[Member]:
+        """Reports the latest state of each member that changes."""
+        return EventReceiver(self._receivers, self._raw.on_member, lambda member: member.name)
+
+    def queries(self, name: str) -> Receiver[Request]:
+        """Subscribes to gossip queries. Answer them with `Request.reply()`."""
+
+        def subscribe(add: Any) -> Subscription:
+            return self._raw.on_query(name, add)
+
+        return EventReceiver(self._receivers, subscribe)
+
+    def on_query(self, name: str,
+                 handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
+        """Runs `handler` in a new task for each query, until its deadline. See `ginnel.Gossip.on_query()`."""
+
+        async def respond(query: Request) -> None:
+            try:
+                response: Any = await asyncio.wait_for(resolve(handler(query)), query.remaining())
+                if response is not None:
+                    query.reply(response)
+            except Exception as error:
+                report(error)
+
+        return self.queries(name)._serve(respond)
 
 
 class Stream:

@@ -144,13 +144,15 @@ TEST_F(SimulatedMessaging, PublishReachesOnlyCurrentSubscribers) {
   Node& c = net_["c"];
   std::size_t at_c = 0;
   auto subscription = c.on_message("count", [&](const Message&) { ++at_c; });
-  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().subscribers("count").value().size() == 2; }));
   a_.publish("count", "both").value();
   a_.flush(10s).value();
   subscription.cancel();
   a_.publish("count", "sent to c, which rejects it").value();
   EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kNoSubscriber);
-  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 1; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().subscribers("count").value().size() == 1; }));
   subscription = c.on_message("count", [&](const Message&) { ++at_c; });
   net_.run_for(1s);
   EXPECT_EQ(received_, 2u);
@@ -166,7 +168,8 @@ TEST_F(SimulatedMessaging, StalledSubscriberIsCutOffUntilItCatchesUp) {
     if (!is_reading) unread.push_back(message.defer());
   });
   const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
-  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("count").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().subscribers("count").value().size() == 2; }));
   for (int i = 0; i < 300; ++i) a_.publish("count", std::string(50'000, 'x'), 8s).value();
   EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kLimit);
   EXPECT_EQ(received_, 300u);
@@ -194,7 +197,8 @@ TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
   const auto at_b = serve(b_);
   const auto at_c = serve(net_["c"]);
   auto at_hub = serve(net_["hub"]);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 3; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 3; }));
   EXPECT_EQ(ask_any(6), (std::multiset<std::string>{"b", "b", "c", "c", "hub", "hub"}));
   at_hub.cancel();  // gossip has not told `a` yet
   EXPECT_EQ(ask_any(4), (std::multiset<std::string>{"b", "b", "c", "c"}));
@@ -202,7 +206,7 @@ TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
   net_.link("c", "b", {.loss = 1});
   EXPECT_GE(ask_any(20).count("b"), 19u);  // one request discovers the failure
   net_.run_for(120s);
-  EXPECT_EQ(a_.responders("work").value(), std::vector{b_.id()});
+  EXPECT_EQ(a_.diagnostics().responders("work").value(), std::vector{b_.id()});
 }
 
 TEST_F(SimulatedMessaging, AnyResponderAvoidsABusyOne) {
@@ -211,7 +215,8 @@ TEST_F(SimulatedMessaging, AnyResponderAvoidsABusyOne) {
   const auto pending = a_.request(kAnyResponder, "work", "", 1h);
   ASSERT_TRUE(net_.run_until([&] { return !stuck.empty(); }));
   const auto at_b = serve(b_);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(5).count("b"), 5u);
 }
 
@@ -296,14 +301,16 @@ TEST_F(SimulatedMessaging, AnyResponderAvoidsAHungProgram) {
   std::vector<Request> stuck;
   const auto hung = net_["c"].on_request("work", [&](const Request& r) { stuck.push_back(r); });
   const auto at_b = serve(b_);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(20).count("b"), 19u);
 }
 
 TEST_F(SimulatedMessaging, FailingResponderIsEjectedForLongerEachTime) {
   const auto failing = net_["c"].on_request("work", [](const Request& r) { r.fail().value(); });
   const auto at_b = serve(b_);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(40).count("E_REPLY_FAILED"), 5u);
   for (const auto& [pause, failures] : {std::pair(31s, 1u), {31s, 0u}, {31s, 1u}, {62s, 0u}}) {
     net_.run_for(pause);
@@ -314,14 +321,16 @@ TEST_F(SimulatedMessaging, FailingResponderIsEjectedForLongerEachTime) {
 TEST_F(SimulatedMessaging, FailingResponderIsEjectedBesideOthersOfItsNode) {
   const auto failing = b_.on_request("work", [](const Request& r) { r.fail().value(); });
   const auto healthy = serve(b_);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 1; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 1; }));
   EXPECT_EQ(ask_any(40).count("E_REPLY_FAILED"), 5u);
 }
 
 TEST_F(SimulatedMessaging, ApplicationErrorsEjectNoResponder) {
   const auto at_c = net_["c"].on_request("work", [](const Request& r) { r.fail(404, "").value(); });
   const auto at_b = serve(b_);
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(40).count("b"), 20u);
 }
 
@@ -330,7 +339,8 @@ TEST_F(SimulatedMessaging, LastResponderIsNotEjected) {
   bool is_healthy = true;
   const auto at_b = b_.on_request(
       "work", [&](const Request& r) { (is_healthy ? r.reply("b") : r.fail()).value(); });
-  ASSERT_TRUE(net_.run_until([&] { return a_.responders("work").value().size() == 2; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().responders("work").value().size() == 2; }));
   EXPECT_EQ(ask_any(20).count("b"), 15u);
   is_healthy = false;
   EXPECT_EQ(ask_any(20).count("b"), 0u);
@@ -352,7 +362,8 @@ class SimulatedObserver : public SimulatedMessaging {
 
 TEST_F(SimulatedObserver, GetsPublicationsButIsNeverChosen) {
   const auto observer = observe();
-  ASSERT_TRUE(net_.run_until([&] { return a_.subscribers("job.a").value().size() == 1; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return a_.diagnostics().subscribers("job.a").value().size() == 1; }));
   EXPECT_EQ(a_.send_acked({"@any"}, "job.a", {}, 5s).get().at(0).error.code, Errc::kNoSubscriber);
   const auto consumer = consume(net_["c"]);
   for (int i = 0; i < 10; ++i) EXPECT_TRUE(a_.send_acked({"@any"}, "job.a", {}, 5s).get().empty());
@@ -423,7 +434,8 @@ TEST_F(SimulatedObserver, StuckOneMissesCopiesInsteadOfBlockingAnything) {
     ASSERT_TRUE(b_.send_acked({"b"}, "job." + std::to_string(i), large, 5s).get().empty()) << i;
 
   // These go to a full window.
-  ASSERT_TRUE(net_.run_until([&] { return b_.subscribers("job.0").value().size() == 1; }));
+  ASSERT_TRUE(
+      net_.run_until([&] { return b_.diagnostics().subscribers("job.0").value().size() == 1; }));
   auto call = b_.send_acked({"@any"}, "job.0", {}, 5s);
   consumer.cancel();
   for (const Failed& failed : call.get()) EXPECT_EQ(failed.error.code, Errc::kNoSubscriber);

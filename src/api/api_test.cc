@@ -117,9 +117,9 @@ class ApiTest : public ::testing::Test {
 };
 
 TEST_F(ApiTest, NoMembersOrTagsWithoutGossip) {
-  EXPECT_TRUE(node_->members().value().empty());
-  EXPECT_TRUE(node_->tags().value().empty());
-  EXPECT_FALSE(node_->change_tags({{"rack", "7"}}).get());
+  EXPECT_TRUE(node_->gossip().members().value().empty());
+  EXPECT_TRUE(node_->gossip().tags().value().empty());
+  EXPECT_FALSE(node_->gossip().change_tags({.set = {{"rack", "7"}}}).get());
 }
 
 TEST_F(ApiTest, OnMemberReportsOnlyMemberEvents) {
@@ -128,7 +128,7 @@ TEST_F(ApiTest, OnMemberReportsOnlyMemberEvents) {
   create_node(swim::Config::lan());
   state_->pump();
   std::vector<std::string> events;
-  const auto subscription = node_->on_member([&](const MemberInfo& member) {
+  const auto subscription = node_->gossip().on_member([&](const MemberInfo& member) {
     events.push_back(member.name + " " + std::string(member_state_name(member.state)));
   });
   swim::MemberInfo bob;
@@ -230,15 +230,15 @@ TEST_F(ApiTest, RejectsUnknownPeerAndOversizedDatagram) {
             Errc::kUnknownPeer);
   const ByteVector large(node_->max_datagram("solo") + 1);
   EXPECT_EQ(node_->send_datagram("solo", "chat", large).get().error().code, Errc::kTooLarge);
-  EXPECT_FALSE(node_->path("bob").get());
-  EXPECT_EQ(node_->why("bob").get().error().code, Errc::kUnknownPeer);
+  EXPECT_FALSE(node_->diagnostics().path("bob").get());
+  EXPECT_EQ(node_->diagnostics().why("bob").get().error().code, Errc::kUnknownPeer);
 }
 
 TEST_F(ApiTest, SingleHubIsOnline) {
   EXPECT_TRUE(node_->wait_online(1s).get());
-  ASSERT_EQ(node_->hubs().value().size(), 1u);
-  EXPECT_EQ(node_->hubs().value()[0].name, "solo");
-  EXPECT_TRUE(node_->peers().value().empty());
+  ASSERT_EQ(node_->diagnostics().hubs().value().size(), 1u);
+  EXPECT_EQ(node_->diagnostics().hubs().value()[0].name, "solo");
+  EXPECT_TRUE(node_->diagnostics().peers().value().empty());
 }
 
 TEST_F(ApiTest, AcceptsInfiniteTimeout) {
@@ -301,10 +301,10 @@ TEST_F(ApiTest, MovedFromNodeRejectsAllCalls) {
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
   auto subscription = node_->on_message("chat", [](const Message&) {});
   subscription.cancel();
-  EXPECT_EQ(node_->peers().get().error().code, Errc::kClosed);
-  EXPECT_EQ(node_->hubs().get().error().code, Errc::kClosed);
-  EXPECT_FALSE(node_->path("solo").get());
-  EXPECT_FALSE(node_->why("solo").get());
+  EXPECT_EQ(node_->diagnostics().peers().get().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->diagnostics().hubs().get().error().code, Errc::kClosed);
+  EXPECT_FALSE(node_->diagnostics().path("solo").get());
+  EXPECT_FALSE(node_->diagnostics().why("solo").get());
   EXPECT_FALSE(node_->wait_online(1s).get());
   node_->run();
   node_->stop();
@@ -312,7 +312,7 @@ TEST_F(ApiTest, MovedFromNodeRejectsAllCalls) {
 
 TEST_F(ApiTest, EmptyHandlerDoesNotSubscribe) {
   const auto none = node_->on_message("chat", nullptr);
-  const auto path = node_->on_path(nullptr);
+  const auto path = node_->diagnostics().on_path(nullptr);
   ASSERT_TRUE(send("solo", "chat", "kept"));
   std::vector<std::string> got;
   const auto chat = record_messages(got, "chat");
@@ -404,7 +404,7 @@ TEST_F(ApiTest, ClosedDriverRejectsAllCalls) {
   ASSERT_TRUE(node_->close().get());
   EXPECT_EQ(node_->send("solo", "chat", "x").error().code, Errc::kClosed);
   EXPECT_EQ(node_->send_acked({"bob"}, "chat", {}, 1s).get().at(0).error.code, Errc::kClosed);
-  EXPECT_EQ(node_->hubs().get().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->diagnostics().hubs().get().error().code, Errc::kClosed);
 }
 
 TEST_F(ApiTest, MessagesQueuedAtCancelGoToTheNextSubscriber) {

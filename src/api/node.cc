@@ -1,4 +1,4 @@
-// Node forwards each call to its Backend, and moves handlers and callbacks to the handler thread.
+// Node and its Diagnostics and Gossip handles forward each call to the Backend.
 // join(), open() and attach() are defined next to the drivers, in api/embedded/node_factory.cc.
 #include <ginnel/node.h>
 
@@ -7,7 +7,6 @@
 #include "api/backend.h"
 #include "api/broker/endpoints.h"
 #include "api/completion.h"
-#include "base/peer_spec.h"
 #include "node/node.h"
 
 namespace ginnel {
@@ -19,7 +18,7 @@ using api::Callback;
 using api::moved_from_error;
 using api::start_call;
 
-// The node ends a try_lock() itself, well within this time.
+// The node ends a lock() that does not wait by itself, well within this time.
 constexpr Nanoseconds kTryLockTimeout = 30s;
 // How long subscribers() and responders() wait for the node to learn them.
 constexpr Nanoseconds kDiscoveryTimeout = 10s;
@@ -51,14 +50,6 @@ Subscription watch_events(api::Backend* backend, broker::Watch::Kind kind,
       kind, [handler = std::move(handler)](const broker::WatchEvent::Value& value) {
         if (const auto* event = std::get_if<std::remove_cvref_t<Event>>(&value)) handler(*event);
       });
-}
-
-Future<Result<Lock, Error>> start_lock(api::Backend* backend, CallKind kind, std::string_view name,
-                                       Nanoseconds timeout, Lock::OnLost on_lost) {
-  return start_call<Lock>(backend, [&](auto done, const auto& token) {
-    backend->client().lock({.kind = kind, .channel = std::string(name), .timeout = timeout},
-                           std::move(done), std::move(on_lost), token);
-  });
 }
 
 // For calls that the Broker answers at once, from the node's current state.
@@ -185,14 +176,6 @@ Result<void, Error> Node::publish(std::string_view channel, std::string_view tex
   return publish(channel, bytes_of(text), timeout);
 }
 
-Future<Result<std::vector<Id>, Error>> Node::subscribers(std::string_view channel) const {
-  return list_nodes(impl_.get(), CallKind::kSubscribers, channel);
-}
-
-Future<Result<std::vector<Id>, Error>> Node::responders(std::string_view channel) const {
-  return list_nodes(impl_.get(), CallKind::kResponders, channel);
-}
-
 Future<Result<void, Error>> Node::flush(std::chrono::nanoseconds timeout) {
   return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
     impl_->client().flush(timeout, std::move(done), token);
@@ -289,39 +272,6 @@ Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::stri
   });
 }
 
-Future<Result<QueryResult, Error>> Node::query(std::string_view name,
-                                               std::span<const std::byte> data,
-                                               const QueryOptions& options) {
-  ByteVector encoded = broker::encode_call_data(broker::OutgoingQuery{options, to_vector(data)});
-  return start_call<QueryResult>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->client().fetch(
-        {0, CallKind::kQuery, "", std::string(name),
-         std::min(options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
-         broker::make_payload(std::move(encoded))},
-        api::converting<ByteVector>(std::move(done), broker::parse_call_data<QueryResult>), token);
-  });
-}
-
-Subscription Node::on_query(std::string_view name, std::function<void(const Request&)> handler) {
-  if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  return impl_->client().watch_queries(name, std::move(handler));
-}
-
-Future<Result<PeerEndpoints, Error>> Node::endpoints(std::string_view peer,
-                                                     std::chrono::nanoseconds timeout) {
-  return start_call<PeerEndpoints>(impl_.get(), [&](const auto& done, const auto& token) {
-    if (peer.size() > broker::kPeerTextBytesMax)
-      return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
-    impl_->client().calls().start(
-        {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel), timeout},
-        [done](const broker::Completed& result) {
-          if (result.error) return done(Fail(*result.error));
-          done(broker::parse_endpoints(result.data));
-        },
-        token);
-  });
-}
-
 Future<Result<std::optional<MasterInfo>, Error>> Node::master() const {
   return start_status<std::optional<MasterInfo>>(impl_.get(), StatusKind::kMaster);
 }
@@ -330,23 +280,15 @@ Subscription Node::on_master(std::function<void(const std::optional<MasterInfo>&
   return watch_events(impl_.get(), broker::Watch::Kind::kMaster, std::move(handler));
 }
 
-Future<Result<void, Error>> Node::send_master(std::string_view channel,
-                                              std::span<const std::byte> data,
-                                              std::chrono::nanoseconds timeout) {
-  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->client().fetch({0, CallKind::kAcked, std::string(kMasterAlias), std::string(channel),
-                           timeout, broker::make_payload(to_vector(data))},
-                          api::discarding_value<ByteVector>(std::move(done)), token);
-  });
-}
-
 Future<Result<Lock, Error>> Node::lock(std::string_view name, std::chrono::nanoseconds timeout,
-                                       Lock::OnLost on_lost) {
-  return start_lock(impl_.get(), CallKind::kLock, name, timeout, std::move(on_lost));
-}
-
-Future<Result<Lock, Error>> Node::try_lock(std::string_view name, Lock::OnLost on_lost) {
-  return start_lock(impl_.get(), CallKind::kTryLock, name, kTryLockTimeout, std::move(on_lost));
+                                       const LockOptions& options) {
+  const bool waits = timeout != Nanoseconds::zero();
+  return start_call<Lock>(impl_.get(), [&](auto done, const auto& token) {
+    impl_->client().lock({.kind = waits ? CallKind::kLock : CallKind::kTryLock,
+                          .channel = std::string(name),
+                          .timeout = waits ? timeout : kTryLockTimeout},
+                         std::move(done), options.on_lost, token);
+  });
 }
 
 Subscription Node::on_stream(std::string_view channel, std::function<void(Stream)> handler) {
@@ -368,50 +310,10 @@ Subscription Node::on_connection(std::function<void(ConnectionState)> handler) {
   return watch_events(impl_.get(), broker::Watch::Kind::kConnection, std::move(handler));
 }
 
-Subscription Node::on_path(std::function<void(const PeerInfo&)> handler) {
-  return watch_events(impl_.get(), broker::Watch::Kind::kPaths, std::move(handler));
-}
-
-Subscription Node::on_member(std::function<void(const MemberInfo&)> handler) {
-  return watch_events(impl_.get(), broker::Watch::Kind::kMembers, std::move(handler));
-}
-
 Subscription Node::on_writable(
     std::function<void(const Id& peer, std::string_view channel)> handler) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
   return impl_->client().outgoing()->writable().add(impl_->executor(), std::move(handler));
-}
-
-Future<Result<std::vector<PeerInfo>, Error>> Node::peers() const {
-  return start_status<std::vector<PeerInfo>>(impl_.get(), StatusKind::kPeers);
-}
-
-Future<Result<std::vector<HubInfo>, Error>> Node::hubs() const {
-  return start_status<std::vector<HubInfo>>(impl_.get(), StatusKind::kHubs);
-}
-
-Future<Result<std::vector<MemberInfo>, Error>> Node::members() const {
-  return start_status<std::vector<MemberInfo>>(impl_.get(), StatusKind::kMembers);
-}
-
-Future<Result<broker::TagMap, Error>> Node::tags() const {
-  return start_status<broker::TagMap>(impl_.get(), StatusKind::kTags);
-}
-
-Future<Result<void, Error>> Node::change_tags(const broker::TagMap& set,
-                                              const std::vector<std::string>& del) {
-  return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
-    fetch_status<broker::TagMap>(*impl_, {StatusKind::kChangeTags, "", set, del},
-                                 api::discarding_value<broker::TagMap>(std::move(done)), token);
-  });
-}
-
-Future<Result<PathInfo, Error>> Node::path(std::string_view peer) const {
-  return start_status<PathInfo>(impl_.get(), StatusKind::kPath, peer);
-}
-
-Future<Result<std::vector<Attempt>, Error>> Node::why(std::string_view peer) const {
-  return start_status<std::vector<Attempt>>(impl_.get(), StatusKind::kWhy, peer);
 }
 
 Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr); }
@@ -451,6 +353,88 @@ std::optional<std::chrono::steady_clock::time_point> Node::next_deadline() const
 Result<void, Error> Node::poll(std::chrono::steady_clock::time_point until) {
   if (!impl_) return Fail(moved_from_error());
   return api::pin(impl_)->executor()->poll(until);
+}
+
+Future<Result<std::vector<PeerInfo>, Error>> Diagnostics::peers() const {
+  return start_status<std::vector<PeerInfo>>(backend_, StatusKind::kPeers);
+}
+
+Future<Result<std::vector<HubInfo>, Error>> Diagnostics::hubs() const {
+  return start_status<std::vector<HubInfo>>(backend_, StatusKind::kHubs);
+}
+
+Future<Result<PathInfo, Error>> Diagnostics::path(std::string_view peer) const {
+  return start_status<PathInfo>(backend_, StatusKind::kPath, peer);
+}
+
+Subscription Diagnostics::on_path(std::function<void(const PeerInfo&)> handler) {
+  return watch_events(backend_, broker::Watch::Kind::kPaths, std::move(handler));
+}
+
+Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(std::string_view peer) const {
+  return start_status<std::vector<Attempt>>(backend_, StatusKind::kWhy, peer);
+}
+
+Future<Result<PeerEndpoints, Error>> Diagnostics::endpoints(std::string_view peer,
+                                                            const EndpointsOptions& options) {
+  return start_call<PeerEndpoints>(backend_, [&](const auto& done, const auto& token) {
+    if (peer.size() > broker::kPeerTextBytesMax)
+      return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
+    backend_->client().calls().start(
+        {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel),
+         options.timeout},
+        [done](const broker::Completed& result) {
+          if (result.error) return done(Fail(*result.error));
+          done(broker::parse_endpoints(result.data));
+        },
+        token);
+  });
+}
+
+Future<Result<std::vector<Id>, Error>> Diagnostics::subscribers(std::string_view channel) const {
+  return list_nodes(backend_, CallKind::kSubscribers, channel);
+}
+
+Future<Result<std::vector<Id>, Error>> Diagnostics::responders(std::string_view channel) const {
+  return list_nodes(backend_, CallKind::kResponders, channel);
+}
+
+Future<Result<std::vector<MemberInfo>, Error>> Gossip::members() const {
+  return start_status<std::vector<MemberInfo>>(backend_, StatusKind::kMembers);
+}
+
+Subscription Gossip::on_member(std::function<void(const MemberInfo&)> handler) {
+  return watch_events(backend_, broker::Watch::Kind::kMembers, std::move(handler));
+}
+
+Future<Result<broker::TagMap, Error>> Gossip::tags() const {
+  return start_status<broker::TagMap>(backend_, StatusKind::kTags);
+}
+
+Future<Result<void, Error>> Gossip::change_tags(const TagChanges& changes) {
+  return start_call<void>(backend_, [&](auto done, const auto& token) {
+    fetch_status<broker::TagMap>(*backend_,
+                                 {StatusKind::kChangeTags, "", changes.set, changes.remove},
+                                 api::discarding_value<broker::TagMap>(std::move(done)), token);
+  });
+}
+
+Future<Result<QueryResult, Error>> Gossip::query(std::string_view name,
+                                                 std::span<const std::byte> data,
+                                                 const QueryOptions& options) {
+  ByteVector encoded = broker::encode_call_data(broker::OutgoingQuery{options, to_vector(data)});
+  return start_call<QueryResult>(backend_, [&](auto done, const auto& token) {
+    backend_->client().fetch(
+        {0, CallKind::kQuery, "", std::string(name),
+         std::min(options.timeout, broker::kTimeoutMax) + node::Lookup::kTimeoutForAll,
+         broker::make_payload(std::move(encoded))},
+        api::converting<ByteVector>(std::move(done), broker::parse_call_data<QueryResult>), token);
+  });
+}
+
+Subscription Gossip::on_query(std::string_view name, std::function<void(const Request&)> handler) {
+  if (!backend_ || !handler) return rejected_subscription(backend_);
+  return backend_->client().watch_queries(name, std::move(handler));
 }
 
 }  // namespace ginnel

@@ -15,7 +15,7 @@ bool AllowedIds::contains(const Id& peer) {
     cache_expiry_ = io::now() + kCacheTtl;
   }
   if (!cache_.contains(peer)) {
-    for (const PeerInfo& info : node_.peers().get().value_or(std::vector<PeerInfo>()))
+    for (const PeerInfo& info : node_.diagnostics().peers().get().value_or(std::vector<PeerInfo>()))
       cache_[info.id] = is_allowed(allow_, info);
   }
   return cache_[peer];

@@ -112,7 +112,7 @@ Result<void, Error> LockHolder::acquire() {
     if (lock_) {  // the grant expired while this process was stopped
       lock_.reset();
       request_lock(job_.timeout - waited);
-    } else if (!job_.should_wait && waited > job_.timeout) {  // try_lock() has no timeout
+    } else if (!job_.should_wait && waited > job_.timeout) {  // that call has no timeout
       error_ = Error{Errc::kTimeout, "lock " + job_.name + " was not granted in time", ""};
     } else if (explain_at <= io::now()) {
       explain_wait("waiting for lock ");
@@ -145,10 +145,10 @@ void LockHolder::request_lock(Nanoseconds timeout) {
     using Kind = broker::Call::Kind;
     const Kind kind = job_.should_wait ? Kind::kProvisionalLock : Kind::kProvisionalTryLock;
     backend_.client().lock({.kind = kind, .channel = job_.name, .timeout = timeout}, done, on_lost);
-  } else if (job_.should_wait) {
-    node_.lock(job_.name, timeout, on_lost).then(done);
   } else {
-    node_.try_lock(job_.name, on_lost).then(done);
+    // A timeout of zero would not wait at all.
+    const Nanoseconds wait = job_.should_wait ? std::max(timeout, 1ns) : 0ns;
+    node_.lock(job_.name, wait, {.on_lost = on_lost}).then(done);
   }
 }
 

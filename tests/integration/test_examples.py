@@ -206,7 +206,7 @@ def check_messaging(ginnel, ann, ben):
         raise AssertionError("a denied request got a reply")
     except ginnel.GinnelError as error:
         assert error.code == ginnel.Code.DENIED, str(error)
-    wait_for(lambda: "ben" in [p.name for p in ann.peers() if p.state == "online"], str(ann.peers()))
+    wait_for(lambda: "ben" in [p.name for p in ann.diagnostics().peers() if p.state == "online"], str(ann.diagnostics().peers()))
     check_datagrams(ann, ben)
     undelivered = []
     ann.on_undelivered(undelivered.append)
@@ -352,7 +352,7 @@ def check_locks(ginnel, local, remote):
     with local.lock("one", timeout=30) as lock:
         assert lock.held and lock.fence > 0
         assert repr(lock) == f"<Lock name='one' fence={lock.fence} held=True>"
-        assert_raises_code(ginnel.Code.WOULD_BLOCK, lambda: remote.try_lock("one"))
+        assert_raises_code(ginnel.Code.WOULD_BLOCK, lambda: remote.lock("one", 0))
         if local.fileno() < 0:
             assert_raises_code(ginnel.Code.TIMEOUT, lambda: remote.lock("one", timeout=0.5))
     # The release must not wait until `local` is polled.
@@ -371,8 +371,8 @@ def check_master(examples, ginnel, node):
         inbox = []
         assert master.master().here
         with master.on_message("jobs", lambda m: inbox.append(m.text)):
-            node.send_master("jobs", "from afar")
-            master.send_master("jobs", "from here")
+            assert not node.send_acked("@master", "jobs", "from afar")
+            assert not master.send_acked("@master", "jobs", "from here")
         assert inbox == ["from afar", "from here"], inbox
 
 
@@ -485,17 +485,17 @@ def check_shared_data(ginnel, local, remote):
 
 
 def check_status(local, remote):
-    poll_until(local, lambda: [(hub.name, hub.state) for hub in local.hubs()] == [("hub", "online")], "no hub")
-    poll_until(local, lambda: "selected" in [attempt.result for attempt in local.why(remote.name)], "no path")
-    attempts = local.why(remote.name)
+    poll_until(local, lambda: [(hub.name, hub.state) for hub in local.diagnostics().hubs()] == [("hub", "online")], "no hub")
+    poll_until(local, lambda: "selected" in [attempt.result for attempt in local.diagnostics().why(remote.name)], "no path")
+    attempts = local.diagnostics().why(remote.name)
     assert abs(attempts[0].at - time.time()) < 600, attempts
-    peer = next(peer for peer in local.peers() if peer.name == remote.name)
+    peer = next(peer for peer in local.diagnostics().peers() if peer.name == remote.name)
     assert peer.endpoint and peer.mtu >= 1280 and peer.losses.not_sent == 0, peer
     updates, rack = [], str(time.monotonic())
-    with remote.on_member(updates.append):
-        local.change_tags({"rack": rack, "old": "x"})
-        local.change_tags(remove=["old"])
+    with remote.gossip().on_member(updates.append):
+        local.gossip().change_tags({"rack": rack, "old": "x"})
+        local.gossip().change_tags(remove=["old"])
         poll_until(local, lambda: [m for m in updates if m.name == local.name and m.tags.get("rack") == rack and
                                    "old" not in m.tags], f"the tags were not propagated: {updates}")
-    poll_until(local, lambda: {local.name, remote.name} <= {member.name for member in local.members()},
+    poll_until(local, lambda: {local.name, remote.name} <= {member.name for member in local.gossip().members()},
                "a member is missing")

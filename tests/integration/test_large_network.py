@@ -113,7 +113,7 @@ def program(request, api, net):
         state.up()
     with api.Node.attach(state.dir) if state.process else api.Node.open(dir=state.dir) as node:
         assert node.wait_online(TIMEOUT)
-        assert [peer.name for peer in node.peers()] == ["hub"]
+        assert [peer.name for peer in node.diagnostics().peers()] == ["hub"]
         yield node
     state.stop()
 
@@ -123,14 +123,14 @@ def server(api, net):
     """A program on Bob."""
     with api.Node.attach(net.bob.dir) as node:
         received = queue.Queue()
-        with node.on_message("news", received.put), node.on_query("who", lambda request: request.from_id):
+        with node.on_message("news", received.put), node.gossip().on_query("who", lambda request: request.from_id):
             wait_for("the hub knows the subscription", lambda: subscribers_at_hub(api, net))
             yield SimpleNamespace(node=node, received=received)
 
 
 def subscribers_at_hub(api, net):
     with api.Node.attach(net.hub.dir) as node:
-        return node.subscribers("news")
+        return node.diagnostics().subscribers("news")
 
 
 def test_datagram(server, program):
@@ -139,23 +139,23 @@ def test_datagram(server, program):
 
 
 def test_subscribers(net, server, program):
-    assert program.subscribers("news") == [net.id]
-    assert len(program.peers()) == 2
+    assert program.diagnostics().subscribers("news") == [net.id]
+    assert len(program.diagnostics().peers()) == 2
 
 
 def test_members(net, program):
-    assert {member.name: member.id for member in program.members()}["bob"] == net.id
+    assert {member.name: member.id for member in program.gossip().members()}["bob"] == net.id
 
 
 def test_member_watch(program):
     members = queue.Queue()
-    with program.on_member(members.put):
+    with program.gossip().on_member(members.put):
         while members.get(timeout=TIMEOUT).name != "bob":
             pass
 
 
 def test_query_and_its_author(server, program):
-    result = program.query("who", timeout=TIMEOUT, max_responses=1)
+    result = program.gossip().query("who", timeout=TIMEOUT, max_responses=1)
     assert result.responses == {"bob": program.id.encode()}
 
 

@@ -87,20 +87,20 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
         waits = {
             "request": lambda: node.request("nobody", "x", large, None),
             "send_acked": lambda: node.send_acked(["nobody", "none"], "x", "", None),
-            "send_master": lambda: node.send_master("x", "", None),
+            "send_acked to the Master": lambda: node.send_acked("@master", "x", "", None),
             "send": lambda: node.send("nobody", "x", ""),
             "send_datagram": lambda: node.send_datagram("nobody", "x", ""),
             "open_stream": lambda: node.open_stream("nobody", "x", None),
             "dial": lambda: node.dial("nobody", 80, None),
-            "query": lambda: node.query("x", timeout=1),
+            "query": lambda: node.gossip().query("x", timeout=1),
             "lock": lambda: node.lock("x"),
             "flush": node.flush,
             "wait_online": node.wait_online,
-            "subscribers": lambda: node.subscribers("x"),
-            "responders": lambda: node.responders("x"),
-            "members": node.members,
-            "endpoints": lambda: node.endpoints("nobody", None),
-            "why": lambda: node.why("nobody"),
+            "subscribers": lambda: node.diagnostics().subscribers("x"),
+            "responders": lambda: node.diagnostics().responders("x"),
+            "members": node.gossip().members,
+            "endpoints": lambda: node.diagnostics().endpoints("nobody", None),
+            "why": lambda: node.diagnostics().why("nobody"),
             "kv.get": lambda: node.kv.get("x", timeout=None),
             "kv.put": lambda: node.kv.put("x", large, timeout=None),
             "kv.list": lambda: node.kv.list(timeout=None),
@@ -113,10 +113,10 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
             "metadata.put": lambda: node.metadata.put("x", ""),
             "admin.invite": admin.invite,
             "admin.revoke": lambda: admin.revoke("nobody"),
-            "peers": node.peers,
-            "hubs": node.hubs,
+            "peers": node.diagnostics().peers,
+            "hubs": node.diagnostics().hubs,
             "master": node.master,
-            "change_tags": lambda: node.change_tags({"rack": "7"}),
+            "change_tags": lambda: node.gossip().change_tags({"rack": "7"}),
             "metadata.get": lambda: node.metadata.get("x"),
             "metadata.keys": node.metadata.keys,
             "metadata.read": node.metadata.read,
@@ -133,7 +133,7 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
         assert await node.wait_online(TIMEOUT)
         (await node.lock("x", TIMEOUT)).release()
         await node.kv.put("x", large, timeout=TIMEOUT)
-        assert await node.members()
+        assert await node.gossip().members()
         await node.send(node.name, str(WAITS - 1), "")
         await anext(receivers[-1])
         await node.close(0)
@@ -400,7 +400,7 @@ def test_errors_suggest_no_commands(api, opener, sender, shared_hub, workdir):
             "NAME_TAKEN": lambda: api.Node.join(shared_hub.invite(1), "sender", f"{workdir}/c"),
             "CONFIG_SYNTAX": lambda: api.check_policy("[["),
             "DENIED": node.admin().invite,
-            "UNKNOWN_PEER": lambda: node.why("nobody"),
+            "UNKNOWN_PEER": lambda: node.diagnostics().why("nobody"),
             "NOT_SERVED": lambda: node.request("sender", "unserved", "", TIMEOUT),
             "UNKNOWN_KEY": lambda: node.kv.delete("absent", timeout=TIMEOUT),
             "USAGE": lambda: node.send("@any", "x", ""),

@@ -94,7 +94,7 @@ def test_sub_takes_durable_messages_only_with_consume(alice, bob, sink, path, ch
         return program
 
     observers = [start(alice), start(bob)]
-    wait_for("both observers", lambda: len(sink.subscribers(f"{channel}.a")) == 2)
+    wait_for("both observers", lambda: len(sink.diagnostics().subscribers(f"{channel}.a")) == 2)
     with sink.open_outbox(path) as outbox:
         for peer in ["bob"] + 20 * ["@any"]:
             outbox.send(peer, f"{channel}.a", peer)
@@ -153,7 +153,7 @@ def test_hung_subscriber_does_not_block_any(api, shared_hub, node, sink, path, c
 
     with api.Node.open(dir=join(shared_hub, next(NAMES)).dir) as hung, node.open_outbox(path) as outbox:
         hung.on_message(channel, hang)
-        wait_for("both subscribers", lambda: polled(len(node.subscribers(channel)) == 2))
+        wait_for("both subscribers", lambda: polled(len(node.diagnostics().subscribers(channel)) == 2))
         try:
             ids = set()
             while not held:

@@ -78,12 +78,12 @@ def test_queries_and_endpoints(origin, peer, run_async):
         return query.text.upper()
 
     async def test(node):
-        with node.on_query("case", upper), peer.on_query("case", lambda query: query.text.lower()), \
-                origin.on_query("case", lambda _: "filtered out"):
-            while len((result := await node.query("case", "aB", 2, tags={"role": "^peer$"}, max_responses=2)).responses) < 2:
+        with node.gossip().on_query("case", upper), peer.gossip().on_query("case", lambda query: query.text.lower()), \
+                origin.gossip().on_query("case", lambda _: "filtered out"):
+            while len((result := await node.gossip().query("case", "aB", 2, tags={"role": "^peer$"}, max_responses=2)).responses) < 2:
                 pass  # queries are best effort
         assert result.responses == {"async": b"AB", "peer": b"ab"} and "peer" in result.acks
-        assert (await node.hubs())[0].endpoint in (await node.endpoints("origin")).public
+        assert (await node.diagnostics().hubs())[0].endpoint in (await node.diagnostics().endpoints("origin")).public
 
     assert not run_async(test)
 
@@ -98,9 +98,9 @@ def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
             return "done"
 
         worker = await api.aio.Node.join(origin.admin().invite(), "draining", f"{workdir}/draining")
-        worker.on_query("slow", slow)
+        worker.gossip().on_query("slow", slow)
         while not started.is_set():  # queries are best effort
-            query = asyncio.create_task(node.query("slow", timeout=10, max_responses=1))
+            query = asyncio.create_task(node.gossip().query("slow", timeout=10, max_responses=1))
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(started.wait(), 5)
         await worker.close(TIMEOUT)
@@ -110,10 +110,10 @@ def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
 
 
 def test_query_arguments(origin):
-    assert origin.query("restart", members=[]) == ([], {})
+    assert origin.gossip().query("restart", members=[]) == ([], {})
     for arguments in ({"timeout": 0}, {"timeout": -1}, {"max_responses": -1}):
         with pytest.raises(ValueError):
-            origin.query("restart", **arguments)
+            origin.gossip().query("restart", **arguments)
 
 
 def test_relative_directory_survives_chdir(api, workdir, monkeypatch):
@@ -147,8 +147,8 @@ def test_second_hub_joins_and_revokes(api, hub, workdir):
                 api.Node.join(first.admin().invite(tags={"team": "a"}), "leaf", f"{workdir}/leaf",
                               log=lambda *line: log.append(line), receive_buffer_bytes=54_321) as leaf:
             assert 54_321 in receive_buffers()
-            wait_for("both hubs", lambda: {h.name for h in leaf.hubs() if h.state == "online"} == {"hub-a", "second"})
-            assert [m.tags["team"] for m in leaf.members() if m.name == "leaf"] == ["a"]
+            wait_for("both hubs", lambda: {h.name for h in leaf.diagnostics().hubs() if h.state == "online"} == {"hub-a", "second"})
+            assert [m.tags["team"] for m in leaf.gossip().members() if m.name == "leaf"] == ["a"]
             with fails_with("E_DENIED"):
                 leaf.admin().invite()
             with fails_with("E_UNKNOWN_PEER"):
@@ -238,7 +238,7 @@ def test_publish_flush_and_blocking_request_in_handler(origin, peer):
             peer.on_request("outer", lambda request: peer.request("origin", "inner", request.data).data), \
             origin.on_request("inner", lambda request: request.data * 2):
         assert origin.request("@any", "outer", "ab", TIMEOUT, wait_for_responder=True).text == "abab"
-        wait_for("discovery", lambda: origin.subscribers("news") == origin.responders("outer") == [peer.id])
+        wait_for("discovery", lambda: origin.diagnostics().subscribers("news") == origin.diagnostics().responders("outer") == [peer.id])
         for payload in payloads:
             origin.publish("news", payload, timeout=None)
         origin.flush(TIMEOUT)
@@ -337,10 +337,10 @@ def test_leaving_async_for_unsubscribes_and_keeps_the_rest(run_async):
             await node.send("async", "turns", text)
         for text in "abc":
             assert await take(node.messages("turns")) == text
-            assert await node.subscribers("turns") == []
+            assert await node.diagnostics().subscribers("turns") == []
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(take(node.requests("turns")), 0.01)
-        assert await node.responders("turns") == []
+        assert await node.diagnostics().responders("turns") == []
 
     assert run_async(test) == []
 

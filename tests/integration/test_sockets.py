@@ -174,7 +174,7 @@ def test_a_port_has_one_listener(nodes):
 
 def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, shared_hub):
     (server, client), (dialed, accepted) = nodes, connection
-    client.change_tags({"claimed": "yes"})
+    client.gossip().change_tags({"claimed": "yes"})
     assert server.whois(accepted) == (client.id, client.name, {"team": "ops"}, "carol")
     assert server.whois(accepted.getpeername()) == server.whois(accepted)
 

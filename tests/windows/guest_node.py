@@ -14,7 +14,7 @@ def serve(node):
         await stream.write(await stream.read())
 
     async def path(request):
-        return next(peer.path for peer in await node.peers() if peer.name == request.from_name)
+        return next(peer.path for peer in await node.diagnostics().peers() if peer.name == request.from_name)
 
     async def lock(request):
         name, timeout = request.text.split()

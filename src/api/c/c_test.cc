@@ -309,10 +309,11 @@ TEST(CAbi, RejectsNullNode) {
   EXPECT_EQ(ginnel_poll(nullptr, 0, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_fd(nullptr), -1);
   EXPECT_EQ(ginnel_open_stream(nullptr, "bob", "logs", 0), nullptr);
-  EXPECT_EQ(ginnel_await(ginnel_hubs(nullptr), &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_await(ginnel_diagnostics_hubs(nullptr), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_metadata_put(nullptr, "color", "red", 3), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_metadata_read(nullptr), &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_await(ginnel_change_tags(nullptr, nullptr, nullptr), &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_await(ginnel_gossip_change_tags(nullptr, nullptr, nullptr), &error),
+            GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_get_master(nullptr), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr, nullptr), nullptr);
   EXPECT_EQ(ginnel_lock_fence(nullptr), 0u);

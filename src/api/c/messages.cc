@@ -65,13 +65,14 @@ ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms) {
   return start_future(node, [&] { return node->node.flush(to_timeout(timeout_ms)); });
 }
 
-ginnel_future* ginnel_subscribers(ginnel_node* node, const char* channel) {
+ginnel_future* ginnel_diagnostics_subscribers(ginnel_node* node, const char* channel) {
   return start_future(
-      node && channel, [&] { return node->node.subscribers(channel); }, present_ids);
+      node && channel, [&] { return node->node.diagnostics().subscribers(channel); }, present_ids);
 }
 
-ginnel_future* ginnel_responders(ginnel_node* node, const char* channel) {
-  return start_future(node && channel, [&] { return node->node.responders(channel); }, present_ids);
+ginnel_future* ginnel_diagnostics_responders(ginnel_node* node, const char* channel) {
+  return start_future(
+      node && channel, [&] { return node->node.diagnostics().responders(channel); }, present_ids);
 }
 
 ginnel_future* ginnel_send_datagram(ginnel_node* node, const char* peer, const char* channel,

@@ -32,20 +32,23 @@ using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_future* ginnel_query(ginnel_node* node, const char* name, const void* data, size_t size,
-                            const ginnel_query_options* options) {
+ginnel_future* ginnel_gossip_query(ginnel_node* node, const char* name, const void* data,
+                                   size_t size, const ginnel_query_options* options) {
   return start_future(
       node && name,
       [&] {
-        return node->node.query(name, to_span(data, size), to_query_options(options).value());
+        return node->node.gossip().query(name, to_span(data, size),
+                                         to_query_options(options).value());
       },
       present_responses);
 }
 
-ginnel_subscription* ginnel_on_query(ginnel_node* node, const char* name, ginnel_request_fn handler,
-                                     void* user, ginnel_error* error) {
-  return subscribe(node && name && handler, error,
-                   [&] { return node->node.on_query(name, to_request_handler(handler, user)); });
+ginnel_subscription* ginnel_gossip_on_query(ginnel_node* node, const char* name,
+                                            ginnel_request_fn handler, void* user,
+                                            ginnel_error* error) {
+  return subscribe(node && name && handler, error, [&] {
+    return node->node.gossip().on_query(name, to_request_handler(handler, user));
+  });
 }
 
 ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name, const void* data,

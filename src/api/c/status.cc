@@ -94,26 +94,29 @@ using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_future* ginnel_peers(ginnel_node* node) {
-  return start_future(node, [&] { return node->node.peers(); }, kPresentItems);
+ginnel_future* ginnel_diagnostics_peers(ginnel_node* node) {
+  return start_future(node, [&] { return node->node.diagnostics().peers(); }, kPresentItems);
 }
 
-ginnel_future* ginnel_why(ginnel_node* node, const char* peer) {
-  return start_future(node && peer, [&] { return node->node.why(peer); }, kPresentItems);
-}
-
-ginnel_future* ginnel_endpoints(ginnel_node* node, const char* peer, int64_t timeout_ms) {
+ginnel_future* ginnel_diagnostics_why(ginnel_node* node, const char* peer) {
   return start_future(
-      node && peer, [&] { return node->node.endpoints(peer, to_timeout(timeout_ms)); },
+      node && peer, [&] { return node->node.diagnostics().why(peer); }, kPresentItems);
+}
+
+ginnel_future* ginnel_diagnostics_endpoints(ginnel_node* node, const char* peer,
+                                            int64_t timeout_ms) {
+  return start_future(
+      node && peer,
+      [&] { return node->node.diagnostics().endpoints(peer, {.timeout = to_timeout(timeout_ms)}); },
       present_endpoints);
 }
 
-ginnel_future* ginnel_hubs(ginnel_node* node) {
-  return start_future(node, [&] { return node->node.hubs(); }, kPresentItems);
+ginnel_future* ginnel_diagnostics_hubs(ginnel_node* node) {
+  return start_future(node, [&] { return node->node.diagnostics().hubs(); }, kPresentItems);
 }
 
-ginnel_future* ginnel_members(ginnel_node* node) {
-  return start_future(node, [&] { return node->node.members(); }, kPresentItems);
+ginnel_future* ginnel_gossip_members(ginnel_node* node) {
+  return start_future(node, [&] { return node->node.gossip().members(); }, kPresentItems);
 }
 
 ginnel_subscription* ginnel_on_connection(ginnel_node* node, ginnel_connection_fn handler,
@@ -125,22 +128,23 @@ ginnel_subscription* ginnel_on_connection(ginnel_node* node, ginnel_connection_f
   });
 }
 
-ginnel_subscription* ginnel_on_path(ginnel_node* node, ginnel_peer_fn handler, void* user,
-                                    ginnel_error* error) {
+ginnel_subscription* ginnel_diagnostics_on_path(ginnel_node* node, ginnel_peer_fn handler,
+                                                void* user, ginnel_error* error) {
   return subscribe(node && handler, error,
-                   [&] { return node->node.on_path(report_to(handler, user)); });
+                   [&] { return node->node.diagnostics().on_path(report_to(handler, user)); });
 }
 
-ginnel_subscription* ginnel_on_member(ginnel_node* node, ginnel_member_fn handler, void* user,
-                                      ginnel_error* error) {
+ginnel_subscription* ginnel_gossip_on_member(ginnel_node* node, ginnel_member_fn handler,
+                                             void* user, ginnel_error* error) {
   return subscribe(node && handler, error,
-                   [&] { return node->node.on_member(report_to(handler, user)); });
+                   [&] { return node->node.gossip().on_member(report_to(handler, user)); });
 }
 
-ginnel_future* ginnel_change_tags(ginnel_node* node, const char* const* set,
-                                  const char* const* del) {
-  return start_future(
-      node, [&] { return node->node.change_tags(to_tag_map(set).value(), to_strings(del)); });
+ginnel_future* ginnel_gossip_change_tags(ginnel_node* node, const char* const* set,
+                                         const char* const* del) {
+  return start_future(node, [&] {
+    return node->node.gossip().change_tags({to_tag_map(set).value(), to_strings(del)});
+  });
 }
 
 }  // extern "C"

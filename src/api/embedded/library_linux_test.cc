@@ -50,7 +50,7 @@ TEST_P(Library, ForkClosesNodeOnlyInChild) {
               if (node_->send(kName, "test", "x").error().code != Errc::kClosed) return 1;
               if (node_->request(kName, "x", "", 1h).get().error().code != Errc::kClosed) return 2;
               if (node_->send_acked({"x"}, "x", {}, 1h).get().size() != 1) return 3;
-              if (node_->wait_online(1h).get() || node_->peers().get()) return 4;
+              if (node_->wait_online(1h).get() || node_->diagnostics().peers().get()) return 4;
               node_->run();
               node_->stop();
               node_.reset();

@@ -100,7 +100,7 @@ class RandomApplication {
             });
       case 7:
         // The loss of a lock may be reported before the callback that receives it has run.
-        return node_->try_lock("lock", [this, id, capture = capture_](const Error&) { end(id); })
+        return node_->lock("lock", 0s, {[this, id, capture = capture_](const Error&) { end(id); }})
             .then([this, id](Result<Lock, Error> lock) {
               if (lock) add(id, *std::move(lock));
             });

@@ -15,7 +15,7 @@ constexpr int kOpenRoundTrips = 8;
 
 Nanoseconds open_timeout(const Node& node, const std::string& peer) {
   if (peer == kAnyResponder) return kOpenTimeout;
-  const auto path = node.path(peer).get();
+  const auto path = node.diagnostics().path(peer).get();
   if (!path || !path->rtt) return kOpenTimeoutWithoutPath;
   return kOpenTimeout + kOpenRoundTrips * *path->rtt;
 }

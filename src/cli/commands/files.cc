@@ -189,7 +189,7 @@ std::optional<Error> misplaced_peer(const Node& node, const std::vector<std::str
   std::error_code ignored;
   const std::string& first = args.front();
   const auto is_peer = [&](const std::string& arg) {
-    return node.path(parse_destination(arg).peer).get().has_value();
+    return node.diagnostics().path(parse_destination(arg).peer).get().has_value();
   };
   if (std::filesystem::exists(first, ignored) || !is_peer(first) || is_peer(args.back()))
     return std::nullopt;

@@ -104,7 +104,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
   Outcome known = retry_if_unknown_peer(context, arguments, [&]() -> Outcome {
-    if (remote.host == kAnyResponder || state.node.path(remote.host).get()) return 0;
+    if (remote.host == kAnyResponder || state.node.diagnostics().path(remote.host).get()) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: no peer named " + remote.host, "ginnel peers"});
   });
   if (!known) return known;

@@ -29,8 +29,8 @@ Outcome print_endpoints(Context& context, const Arguments& arguments) {
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
   Node& node = attachment->node();
-  auto reply =
-      node.endpoints(arguments.positional.empty() ? node.id().text() : arguments.positional[0]);
+  auto reply = node.diagnostics().endpoints(arguments.positional.empty() ? node.id().text()
+                                                                         : arguments.positional[0]);
   if (auto waited = attachment->await(reply); !waited) return Fail(waited.error());
   const auto found = reply.get();
   if (!found) return Fail(found.error());

@@ -193,7 +193,7 @@ class Sender {
   void note_missing_subscribers() {
     // Without a hub, subscribers() could block for longer than the message's timeout.
     if (!attachment_.node().wait_online(0ns).get()) return;
-    const auto subscribers = attachment_.node().subscribers(channel_).get();
+    const auto subscribers = attachment_.node().diagnostics().subscribers(channel_).get();
     if (!subscribers) return;
     for (const auto& [peer, resolution] : resolutions_) {
       const bool is_online = resolution.id && resolution.wait_reason.empty();

@@ -165,7 +165,7 @@ Outcome run_reply(Context& context, const Arguments& arguments) {
   };
   const std::string& channel = arguments.positional[0];
   Subscription requests =
-      is_query ? node.on_query(channel, handle) : node.on_request(channel, handle);
+      is_query ? node.gossip().on_query(channel, handle) : node.on_request(channel, handle);
   if (!requests.status()) return Fail(requests.status().error());
   const auto terminated = attachment->wait({{signals->fd(), POLLIN, 0}});
   jobs.stop_accepting();

@@ -9,7 +9,7 @@ namespace ginnel::node {
 
 // Request channel on which an admin's daemon asks a gateway for its clients' settings.
 inline constexpr std::string_view kWgClientChannel = "ginnel.wg";
-// Request channel for Node::endpoints().
+// Request channel for Diagnostics::endpoints().
 inline constexpr std::string_view kEndpointsChannel = "ginnel.endpoints";
 // The key-value store numbers its requests and replies from these. Drivers use lower numbers.
 inline constexpr std::uint64_t kKvRequestCalls = std::uint64_t{2} << 62;

@@ -173,7 +173,7 @@ class Sender {
 
 int send_all(ginnel::Node& node, const Arguments& arguments) {
   std::string kind;  // accessed only on the handler thread
-  const auto path = node.on_path([&](const ginnel::PeerInfo& peer) {
+  const auto path = node.diagnostics().on_path([&](const ginnel::PeerInfo& peer) {
     if (peer.name != arguments.peer) return;
     const std::string now(ginnel::path_kind_name(peer.path.kind));
     if (std::exchange(kind, now) != now) print_progress("path", now);

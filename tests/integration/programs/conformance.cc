@@ -119,7 +119,7 @@ TEST_F(Conformance, QueriesAreAnsweredInBothDirections) {
        {std::pair(&*node, &*peer), std::pair(&*peer, &*node), std::pair(&*node, &*node)}) {
     Node& from = *pair.first;
     Node& to = *pair.second;
-    const auto responder = to.on_query("*", [&](const Request& query) {
+    const auto responder = to.gossip().on_query("*", [&](const Request& query) {
       EXPECT_EQ(query.from(), from.id());
       EXPECT_EQ(code_of(query.reply(std::string(1024, 'x'))), "E_TOO_LARGE");
       (void)query.reply(query.channel());
@@ -127,25 +127,31 @@ TEST_F(Conformance, QueriesAreAnsweredInBothDirections) {
     const QueryOptions options{.timeout = 2s, .members = {to.name()}, .max_responses = 1};
     QueryResult result;
     ASSERT_TRUE(eventually([&] {  // queries are best effort
-      result = await(from.query("load", {}, options)).value();
+      result = await(from.gossip().query("load", {}, options)).value();
       return !result.responses.empty();
     }));
     EXPECT_EQ(result.responses[0].from + " " + result.responses[0].text(), to.name() + " load");
   }
-  EXPECT_EQ(await(node->query("forbidden", {}, {.timeout = 1s})).value().acks, std::vector{self_});
-  EXPECT_EQ(code_of(await(node->query("load", {}, {.tags = {{"role", "("}}}))), "E_USAGE");
+  EXPECT_EQ(await(node->gossip().query("forbidden", {}, {.timeout = 1s})).value().acks,
+            std::vector{self_});
+  EXPECT_EQ(code_of(await(node->gossip().query("load", {}, {.tags = {{"role", "("}}}))), "E_USAGE");
   for (const std::size_t size : {1024u, 1u << 20})
-    EXPECT_EQ(code_of(await(node->query("load", std::vector<std::byte>(size)))), "E_TOO_LARGE");
+    EXPECT_EQ(code_of(await(node->gossip().query("load", std::vector<std::byte>(size)))),
+              "E_TOO_LARGE");
 }
 
 TEST_F(Conformance, NodesReportTheirEndpoints) {
   ASSERT_TRUE(node->wait_online(kTimeout).get());
   const auto catch_all = echo(*node, "*");
-  const PeerEndpoints own = await(node->endpoints(self_, kTimeout)).value();
+  const PeerEndpoints own =
+      await(node->diagnostics().endpoints(self_, {.timeout = kTimeout})).value();
   EXPECT_FALSE(own.public_addresses.empty());
-  EXPECT_EQ(await(peer->endpoints(self_, kTimeout)).value().public_addresses, own.public_addresses);
-  EXPECT_NE(await(node->endpoints(other_, kTimeout)).value().public_addresses,
-            own.public_addresses);
+  EXPECT_EQ(
+      await(peer->diagnostics().endpoints(self_, {.timeout = kTimeout})).value().public_addresses,
+      own.public_addresses);
+  EXPECT_NE(
+      await(node->diagnostics().endpoints(other_, {.timeout = kTimeout})).value().public_addresses,
+      own.public_addresses);
   EXPECT_EQ(code_of(echo(*node, "ginnel.endpoints").status()), "E_USAGE");
 }
 
@@ -240,7 +246,7 @@ TEST_F(Conformance, SendDoesNotWaitForTheRunningHandler) {
   node->send(self_, "mutex", "").value();
   EXPECT_TRUE(node->fd() >= 0 || eventually([&] { return counted_ == 1; }));
   node->send(self_, "mutex", "").value();
-  EXPECT_TRUE(node->on_path([](const PeerInfo&) {}).status());
+  EXPECT_TRUE(node->diagnostics().on_path([](const PeerInfo&) {}).status());
   lock.unlock();
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
 }
@@ -325,7 +331,8 @@ TEST_F(Conformance, InvalidCallsReportTheirOwnError) {
   EXPECT_EQ(code_of(node->send(other_, "order", std::string((16 << 20) + 1, 'x'))), "E_TOO_LARGE");
   EXPECT_EQ(code_of(node->request(other_, "other", "", 1h).get()), "E_NOT_SERVED");
   std::vector<Subscription> watches;
-  while (watches.size() < 1025) watches.push_back(node->on_path([](const PeerInfo&) {}));
+  while (watches.size() < 1025)
+    watches.push_back(node->diagnostics().on_path([](const PeerInfo&) {}));
   EXPECT_EQ(code_of(watches[1023].status()), "ok");
   EXPECT_EQ(code_of(watches[1024].status()), "E_LIMIT");
   EXPECT_EQ(code_of(node->on_stream("ginnel.wg", [](const Stream&) {}).status()), "E_USAGE");
@@ -345,8 +352,9 @@ TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
   const auto responder = echo(*peer, self_);
   const auto remote = count(*peer, self_);
   const auto local = count(*node, self_);
-  ASSERT_TRUE(eventually([&] { return node->subscribers(self_).value().size() == 2; }));
-  EXPECT_TRUE(node->subscribers("forbidden").value().empty());
+  ASSERT_TRUE(
+      eventually([&] { return node->diagnostics().subscribers(self_).value().size() == 2; }));
+  EXPECT_TRUE(node->diagnostics().subscribers("forbidden").value().empty());
   node->publish("forbidden", "x").value();
   EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_NO_SUBSCRIBER");
   node->publish(self_, "x").value();
@@ -479,10 +487,10 @@ TEST_F(Conformance, WatchesReportTheCurrentStateAndChanges) {
   const auto connection = node->on_connection(
       [&](ConnectionState state) { is_online = state == ConnectionState::kOnline; });
   const auto master = node->on_master([&](const auto& info) { has_master = info.has_value(); });
-  const auto members = node->on_member([&](const MemberInfo& member) {
+  const auto members = node->gossip().on_member([&](const MemberInfo& member) {
     if (member.id == peer->id() && member.tags.contains("rack")) has_tag = true;
   });
-  peer->change_tags({{"rack", "7"}}).value();
+  peer->gossip().change_tags({.set = {{"rack", "7"}}}).value();
   EXPECT_TRUE(eventually([&] { return counted_ == 3 && is_online && has_master && has_tag; }));
 }
 
@@ -551,8 +559,8 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
   spawn([&] { (void)node->request(other_, "inner", "", kTimeout).get(); });
   spawn([&] {
     (void)node->flush(1s).get();
-    (void)node->peers().get();
-    (void)node->try_lock(self_).get();
+    (void)node->diagnostics().peers().get();
+    (void)node->lock(self_, 0s).get();
   });
   spawn([&] { use_stream(); });
   spawn([&] {
@@ -561,7 +569,7 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
       ++calls;
       m.defer().complete();
     });
-    const auto paths = node->on_path([&](const PeerInfo&) { ++calls; });
+    const auto paths = node->diagnostics().on_path([&](const PeerInfo&) { ++calls; });
     (void)node->publish(self_, "x");
     node->send_acked({self_}, self_, {}, 1s).then([](const std::vector<Failed>&) {});
   });
@@ -579,7 +587,7 @@ TEST_F(Restart, ReportsLossesAndResumesSubscriptions) {
   const auto responder = echo(*node, "outer");
   const auto losses = node->on_undelivered([&](const Undelivered&) { ++counted_; });
   const Lock lock =
-      node->lock("restart", kTimeout, [&](const Error&) { ++counted_; }).get().value();
+      node->lock("restart", kTimeout, {[&](const Error&) { ++counted_; }}).get().value();
   node->send("nobody", "close", "x").value();
   auto pending = node->request("nobody", "close", "", 1h);
   std::cout << "restart the daemon" << std::endl;

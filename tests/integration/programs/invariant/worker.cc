@@ -86,7 +86,8 @@ void Worker::send(const Command& command) {
   } else if (command.verb == "publish") {
     done(result_name(node_.publish(command.channel, data, command.time)));
   } else if (command.verb == "send_master") {
-    done(result_name(node_.send_master(command.channel, data, command.time).get()));
+    const auto failed = node_.send_acked({"@master"}, command.channel, data, command.time).get();
+    done(failed.empty() ? "OK" : code_name(failed.front().error.code));
   } else if (command.verb == "send_acked") {
     node_.send_acked({command.target}, command.channel, data, command.time)
         .then([done](const std::vector<Failed>& failed) {
