@@ -11,6 +11,8 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace ginnel {
 
@@ -79,13 +81,51 @@ GINNEL_EXPORT std::string_view code_name(Errc code);
 /// Returns the CLI exit code for this error (see docs/reference/errors.md).
 GINNEL_EXPORT int exit_code(Errc code);
 
-/// An error code with a human-readable explanation.
+/// What the user can do about an error. The values are in ginnel/remedy.h; 0 means none.
+enum class Remedy : std::uint16_t;
+
+/// Returns the stable name of a remedy, such as "diagnose_peer". Returns "" for Remedy::kNone and
+/// for unknown values.
+GINNEL_EXPORT std::string_view remedy_name(Remedy remedy);
+
+/// An error: a code and a remedy for programs, and their explanation for people.
 struct GINNEL_EXPORT Error {
+  /// An internal error without a text.
+  Error() = default;
+  /// An error without a text.
+  explicit Error(Errc errc) : code(errc) {}
+  /// An error whose advice, if any, names no command and no call.
+  Error(Errc errc, std::string what, std::string advice = {}, std::uint32_t application = 0)
+      : code(errc), text(std::move(what)), hint(std::move(advice)), application_code(application) {}
+  /// An error with a remedy. The library fills in the hint before it returns the error.
+  Error(Errc errc, std::string what, Remedy action, std::vector<std::string> arguments = {})
+      : code(errc), text(std::move(what)), remedy(action), remedy_arguments(std::move(arguments)) {}
+  /// An error with the hint and the remedy of `cause`.
+  Error(Errc errc, std::string what, const Error& cause)
+      : code(errc),
+        text(std::move(what)),
+        hint(cause.hint),
+        remedy(cause.remedy),
+        remedy_arguments(cause.remedy_arguments) {}
+
   Errc code = Errc::kInternal;  ///< Identifies the error for programs.
   std::string text;             ///< What failed, and why.
-  std::string hint;             ///< Suggested fix; may be empty.
+  std::string hint;             ///< Suggested fix in words, which may change; may be empty.
   /// With kReplyFailed, the code that the responder passed to Request::fail(), or else 0.
   std::uint32_t application_code = 0;
+  Remedy remedy{};  ///< Identifies the suggested fix for programs; may be Remedy::kNone.
+  std::vector<std::string> remedy_arguments;  ///< At most 3; see the remedy for their meaning.
+
+  /// Replaces the hint and the remedy with `advice`.
+  void set_hint(std::string advice) {
+    *this = {code, std::move(text), std::move(advice), application_code};
+  }
+  /// Replaces the hint and the remedy with `action`.
+  void set_remedy(Remedy action, std::vector<std::string> arguments = {}) {
+    hint.clear();
+    remedy = action;
+    remedy_arguments = std::move(arguments);
+  }
 
   /// Throws this error as a BadResult.
   [[noreturn]] void raise() const;

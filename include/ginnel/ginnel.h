@@ -46,6 +46,7 @@
 #include <ginnel/node.h>
 #include <ginnel/outbox.h>
 #include <ginnel/query.h>
+#include <ginnel/remedy.h>
 #include <ginnel/result.h>
 #include <ginnel/socket.h>
 #include <ginnel/stream.h>

@@ -135,9 +135,16 @@ typedef struct ginnel_error {
   char hint[256]; /**< Suggested fix; may be empty. */
   /** With GINNEL_E_REPLY_FAILED, the code that the responder passed to ginnel_fail, or else 0. */
   uint32_t application_code;
+  uint32_t remedy_argument_count; /**< Number of entries in `remedy_arguments`. */
+  /** Identifies the suggested fix, such as "diagnose_peer"; may be empty. See ginnel/remedy.h. */
+  char remedy[48];
+  char remedy_arguments[3][256]; /**< Such as the peer's name; each is truncated to fit. */
 } ginnel_error;
 /** Initializer for a ginnel_error. */
-#define GINNEL_ERROR_INIT {sizeof(ginnel_error), 0, {0}, {0}, {0}, 0}
+#define GINNEL_ERROR_INIT                                                           \
+  {                                                                                 \
+    sizeof(ginnel_error), 0, {0}, {0}, {0}, 0, 0, {0}, {{0}} \
+  }
 
 /** Returns the name of a code as a static string, such as "E_USAGE". Returns "OK" for 0 and
  * "E_INTERNAL" for unknown codes. */

@@ -1,6 +1,7 @@
 /// @file
 /// Status types returned by the API. All are snapshots and never refer to live state.
 #pragma once
+#include <ginnel/error.h>
 #include <ginnel/export.h>
 #include <ginnel/id.h>
 
@@ -123,13 +124,15 @@ struct MemberInfo {
 
 /// An attempt to reach a peer over one path, as shown by `ginnel why`.
 struct Attempt {
-  std::string local;                         ///< "ADDR:PORT"; may be empty.
-  std::string remote;                        ///< "ADDR:PORT" or a relay's name; may be empty.
-  std::string kind;                          ///< lan, direct, punched, relay-udp, …
-  std::string result;                        ///< selected, proven, no answer, probing, …
-  std::string reason;                        ///< R_… code.
-  std::string fix;                           ///< Suggested fix; may be empty.
-  std::chrono::system_clock::time_point at;  ///< Time of the attempt.
+  std::string local;                               ///< "ADDR:PORT"; may be empty.
+  std::string remote;                              ///< "ADDR:PORT" or a relay's name; may be empty.
+  std::string kind;                                ///< lan, direct, punched, relay-udp, …
+  std::string result;                              ///< selected, proven, no answer, probing, …
+  std::string reason;                              ///< R_… code.
+  std::string fix;                                 ///< Suggested fix; may be empty.
+  std::chrono::system_clock::time_point at;        ///< Time of the attempt.
+  Remedy remedy{};                                 ///< Identifies `fix`, as in Error.
+  std::vector<std::string> remedy_arguments = {};  ///< As in Error.
 };
 
 /// A change of a node's member tags or ACL tags. Other tags are kept.

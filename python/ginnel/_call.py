@@ -92,14 +92,18 @@ class GinnelError(Exception):
     - `code`: the error as a `Code`.
     - `name`: the name of the code, such as `"E_TIMEOUT"`.
     - `text`: what failed, and why.
-    - `hint`: a suggested fix; may be empty.
+    - `hint`: a suggested fix in words, which may change; may be empty.
+    - `remedy`: the stable name of that fix, such as `"diagnose_peer"`; may be empty.
+    - `remedy_arguments`: the remedy's arguments, such as the peer's name.
     - `application_code`: with `Code.REPLY_FAILED`, the code of the responder's `ApplicationError`, or else 0.
     """
 
-    def __init__(self, code: Code, name: str, text: str, hint: str, application_code: int = 0) -> None:
+    def __init__(self, code: Code, name: str, text: str, hint: str, application_code: int = 0,
+                 remedy: str = "", remedy_arguments: tuple[str, ...] = ()) -> None:
         super().__init__(f"{text} [{name}]" + (f"\n  {hint}" if hint else ""))
         self.code, self.name, self.text, self.hint = code, name, text, hint
         self.application_code = application_code
+        self.remedy, self.remedy_arguments = remedy, remedy_arguments
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Lets the error cross process boundaries, as in `multiprocessing`."""
@@ -109,7 +113,9 @@ class GinnelError(Exception):
     def _from_c(cls, error: _native.Error) -> GinnelError:
         number = error.code
         code = Code(number) if number in Code._value2member_map_ else Code.INTERNAL
-        return cls(code, error.name.decode(), decode(error.text), decode(error.hint), error.application_code)
+        arguments = tuple(decode(argument.value) for argument in error.remedy_arguments[:error.remedy_argument_count])
+        return cls(code, error.name.decode(), decode(error.text), decode(error.hint), error.application_code,
+                   error.remedy.decode(), arguments)
 
 
 class ApplicationError(Exception):

@@ -10,7 +10,8 @@ LogFn = c.CFUNCTYPE(None, P, c.c_int, c.c_char_p)
 
 class Error(c.Structure):
     _fields_ = [("size", S), ("code", c.c_int), ("name", c.c_char * 32), ("text", c.c_char * 512),
-                ("hint", c.c_char * 256), ("application_code", c.c_uint32)]
+                ("hint", c.c_char * 256), ("application_code", c.c_uint32), ("remedy_argument_count", c.c_uint32),
+                ("remedy", c.c_char * 48), ("remedy_arguments", c.c_char * 256 * 3)]
 
 
 class Options(c.Structure):

@@ -9,13 +9,13 @@ ginnel_module(broker
 
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api
-  SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc library_errors.cc
+  SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc library_hints.cc
     local_metadata.cc lock.cc node.cc node_impl.cc
     metadata.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
   DEPS ginnel_broker
-  TESTS api_test.cc library_errors_test.cc client/load_shedder_test.cc)
+  TESTS api_test.cc library_hints_test.cc client/load_shedder_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 if(WIN32)

@@ -3,7 +3,7 @@
 #include <ginnel/future.h>
 
 #include "api/executor.h"
-#include "api/library_errors.h"
+#include "api/library_hints.h"
 
 namespace ginnel::api {
 
@@ -24,7 +24,7 @@ class Promise {
       const auto& executor = owner_->executor;
       if (!value)
         value =
-            Fail(executor ? executor->explain(value.error()) : reword_for_library(value.error()));
+            Fail(executor ? executor->explain(value.error()) : with_library_hint(value.error()));
     }
     owner_->state->complete(std::move(value));
   }

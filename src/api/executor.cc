@@ -1,17 +1,24 @@
 #include "api/executor.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
-#include "api/library_errors.h"
+#include "api/library_hints.h"
 
 namespace ginnel::api {
+
+Error daemon_timeout_error() {
+  return {Errc::kTimeout, "timed out waiting for the daemon", Remedy::kShowStatus};
+}
 
 Instant Executor::deadline_after(Nanoseconds timeout) const {
   return now() + std::clamp(timeout, 0ns, kWaitMax);
 }
 
 Error Executor::explain(Error error) const {
-  return keeps_command_hints_ ? error : reword_for_library(std::move(error));
+  error.hint = wording_ ? wording_(error) : library_hint(error);
+  return error;
 }
 
 void Executor::retry(Nanoseconds timeout, const CancelToken& token,

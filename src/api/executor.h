@@ -28,9 +28,7 @@ inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
 inline Error canceled_error() { return {Errc::kCancelled, "the call was canceled", ""}; }
-inline Error daemon_timeout_error() {
-  return {Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"};
-}
+Error daemon_timeout_error();
 
 // Keeps the state behind a public handle alive until the end of the statement. For each call that
 // runs or destroys handlers, since those may destroy the handle.
@@ -110,10 +108,10 @@ class Executor : public std::enable_shared_from_this<Executor> {
     if (warn_) warn_(text);
   }
 
-  // Returns `error` as the application should see it.
+  // Returns `error` with its remedy put into words.
   Error explain(Error error) const;
-  // For the `ginnel` command, whose users need the original hints. Call it before start().
-  void keep_command_hints() { keeps_command_hints_ = true; }
+  // Replaces the library's wording, for the `ginnel` command. Call it before start().
+  void set_wording(std::string (*wording)(const Error&)) { wording_ = wording; }
 
   // --- Waiting
 
@@ -165,7 +163,7 @@ class Executor : public std::enable_shared_from_this<Executor> {
   std::uint64_t last_retry_ = 0;
   bool is_finished_ = false;
   std::atomic<bool> should_post_retries_{false};  // there are some, and no run is posted
-  bool keeps_command_hints_ = false;
+  std::string (*wording_)(const Error&) = nullptr;
   HandlerQueue queue_;
   std::atomic<bool> muted_{false};
   std::function<void(const std::string&)> warn_;

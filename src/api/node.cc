@@ -372,7 +372,18 @@ Subscription Diagnostics::on_path(std::function<void(const PeerInfo&)> handler) 
 }
 
 Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(std::string_view peer) const {
-  return start_status<std::vector<Attempt>>(backend_, StatusKind::kWhy, peer);
+  using Attempts = std::vector<Attempt>;
+  const auto word_fixes = [](Attempts attempts) {
+    for (Attempt& attempt : attempts) {
+      if (attempt.fix.empty())
+        attempt.fix = api::library_hint(attempt.remedy, attempt.remedy_arguments);
+    }
+    return attempts;
+  };
+  return start_call<Attempts>(backend_, [&](auto done, const auto& token) {
+    fetch_status<Attempts>(*backend_, {StatusKind::kWhy, std::string(peer)},
+                           api::converting<Attempts>(std::move(done), word_fixes), token);
+  });
 }
 
 Future<Result<PeerEndpoints, Error>> Diagnostics::endpoints(std::string_view peer,

@@ -2,7 +2,7 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 
 ginnel_module(base
   SOURCES address.cc assert.cc bytes.cc error.cc host_port.cc hub_errors.cc id.cc peer_spec.cc
-    printable.cc rfc3339.cc rng.cc route_rule.cc types.cc work_budget.cc
+    printable.cc remedies.cc rfc3339.cc rng.cc route_rule.cc types.cc work_budget.cc
   DEPS ${GINNEL_ATOMIC_LIBRARY}
   TESTS address_test.cc assert_test.cc
     bytes_test.cc drain_test.cc flat_set_test.cc host_port_test.cc

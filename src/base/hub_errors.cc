@@ -1,5 +1,7 @@
 #include "base/hub_errors.h"
 
+#include <ginnel/remedy.h>
+
 #include <array>
 #include <cmath>
 #include <cstdio>
@@ -21,23 +23,18 @@ constexpr std::array kHubErrors = {
         Errc::kClock,
         "the local clock is out of sync with the hub: certificates appear expired or not yet valid",
         "synchronize the incorrect clock (timedatectl set-ntp true)"},
-    HubErrorInfo{Errc::kHandshake, "the hub is reachable but does not respond to handshakes",
-                 "it may be overloaded, so retry in a minute; if its key changed or it lost its "
-                 "state: ginnel down, then ginnel join --token-file FILE with a new token"},
-    HubErrorInfo{
-        Errc::kCertificate, "the hub rejected this node's certificate as expired or superseded",
-        "with an admin key: ginnel nodes readmit NAME; or here: ginnel down, then ginnel join "
-        "--token-file "
-        "FILE with a new token, then ginnel up. The node keeps its name, address and tags"},
-    HubErrorInfo{Errc::kRevoked, "the hub rejected this node because it has been revoked",
-                 "ask the network administrator for a new token, then enroll as a new node: ginnel "
-                 "down, then ginnel join --new-identity --name N --token-file FILE"},
+    HubErrorInfo{Errc::kHandshake, "the hub is reachable but does not respond to handshakes", "",
+                 Remedy::kRetryOrRejoin},
+    HubErrorInfo{Errc::kCertificate,
+                 "the hub rejected this node's certificate as expired or superseded", "",
+                 Remedy::kReadmitOrRejoin},
+    HubErrorInfo{Errc::kRevoked, "the hub rejected this node because it has been revoked", "",
+                 Remedy::kEnrollAsNewNode},
     HubErrorInfo{Errc::kDuplicateIdentity,
                  "another machine is already registered with the hub under this node's identity",
-                 "on the cloned machine: ginnel down, then ginnel join --new-identity --name N "
-                 "--token-file FILE"},
-    HubErrorInfo{Errc::kDenied, "the hub does not have this node on its allowlist",
-                 "add this node's Id to network.allow on the hub, then ginnel config reload"},
+                 "", Remedy::kReenrollClone},
+    HubErrorInfo{Errc::kDenied, "the hub does not have this node on its allowlist", "",
+                 Remedy::kAllowOnHub},
     HubErrorInfo{
         Errc::kNameClash,
         "the hub rejected this node because its name or overlay address is in use by another node",
@@ -82,20 +79,27 @@ Error make_hub_error(Errc code, std::string_view hub) {
   if (!info) return {code, std::string(code_name(code)), ""};
   std::string message(info->message);
   if (!hub.empty()) message = replace_first(message, kHubPlaceholder, "hub " + std::string(hub));
-  return {code, std::move(message), std::string(info->hint)};
+  Error out{code, std::move(message), std::string(info->hint)};
+  out.remedy = info->remedy;
+  return out;
 }
 
 Error make_no_witness_error() {
   return {Errc::kNoQuorum,
           "two hubs without a witness cannot fail over: the second cannot distinguish a failure of "
           "the first from a partition, so no Master is elected",
-          "make an always-on peer the tiebreaker: ginnel hub promote PEER; or add a third hub: "
-          "ginnel invite --hub --name NAME"};
+          Remedy::kAddWitness};
 }
 
-std::string adapt_hint_for_hub(std::string_view hint) {
-  constexpr std::string_view kJoin = "ginnel join ";
-  return replace_first(hint, kJoin, std::string(kJoin) + "--hub ");
+void adapt_remedy_for_hub(Error& error) {
+  switch (error.remedy) {
+    case Remedy::kJoinWithNewIdentity:
+    case Remedy::kRetryOrRejoin:
+    case Remedy::kReadmitOrRejoin:
+    case Remedy::kEnrollAsNewNode:
+    case Remedy::kReenrollClone: return error.set_remedy(error.remedy, {"hub"});
+    default: return;
+  }
 }
 
 Error make_clock_error(const ClockSkew& skew) {

@@ -12,7 +12,8 @@ namespace ginnel {
 struct HubErrorInfo {
   Errc code;
   std::string_view message;  // contains the placeholder "the hub"
-  std::string_view hint;     // suggested fix
+  std::string_view hint;     // empty if there is a remedy
+  Remedy remedy{};
 };
 
 std::span<const HubErrorInfo> hub_errors();
@@ -25,11 +26,8 @@ Error make_hub_error(Errc code, std::string_view hub);
 // Returns the kNoQuorum error for a network with two hubs and no witness.
 Error make_no_witness_error();
 
-// Appended to the kHubUnreachable hint when no other hub is online.
-inline constexpr std::string_view kHubMovedHint =
-    "; if its address has changed: ginnel hub moved ADDR";
-// Adds --hub to the `ginnel join` command in `hint`.
-std::string adapt_hint_for_hub(std::string_view hint);
+// A hub must join again as a hub. If that is the remedy, this adds the role to it.
+void adapt_remedy_for_hub(Error& error);
 
 struct ClockSkew {
   Wall local_time;

@@ -12,7 +12,7 @@ TEST(HubErrors, EntriesHaveUniqueCodeMessageAndHint) {
   for (const HubErrorInfo& info : hub_errors()) {
     EXPECT_TRUE(seen.insert(info.code).second) << code_name(info.code);
     EXPECT_NE(info.message.find("the hub"), std::string_view::npos) << info.message;
-    EXPECT_FALSE(info.hint.empty()) << code_name(info.code);
+    EXPECT_NE(info.hint.empty(), info.remedy == Remedy{}) << code_name(info.code);
   }
 }
 

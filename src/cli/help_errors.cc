@@ -7,6 +7,7 @@
 #include "base/hub_errors.h"
 #include "cli/help.h"
 #include "proto/path/reason.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::cli {
 namespace {
@@ -297,7 +298,8 @@ std::string reason_help(std::string_view code) {
   for (int i = 0; i < static_cast<int>(path::Reason::kCount); ++i) {
     const auto reason = static_cast<path::Reason>(i);
     if (path::reason_code(reason) != code) continue;
-    const std::string_view fix = path::reason_hint(reason);
+    const std::string fix =
+        std::string(path::reason_hint(reason)) + doc::command_hint(path::reason_remedy(reason));
     return wrapped(std::string(code) + " (path reason): " + sentence(path::reason_text(reason)) +
                        (fix.empty() ? "" : " " + sentence(fix)),
                    "") +
@@ -337,7 +339,8 @@ std::string error_help(std::string_view code) {
   for (const HubErrorInfo& cause : hub_errors()) {
     if (code_name(cause.code) != code) continue;
     found = cause.code;
-    text += (text.empty() ? "" : " ") + sentence(cause.message) + " " + sentence(cause.hint);
+    text += (text.empty() ? "" : " ") + sentence(cause.message) + " " +
+            sentence(doc::command_hint(make_hub_error(cause.code, "")));
   }
   if (!found) return "";
   return wrapped(std::string(code) + " (exit " + std::to_string(exit_code(*found)) + "): " + text,

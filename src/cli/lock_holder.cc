@@ -131,7 +131,7 @@ void LockHolder::request_lock(Nanoseconds timeout) {
   const auto on_lost = [this](const Error& reason) {
     if (has_started_)
       error_ = reason.code == Errc::kNotRunning ? lease_lost_error()
-                                                : Error{Errc::kNotMaster, reason.text, reason.hint};
+                                                : Error{Errc::kNotMaster, reason.text, reason};
   };
   const auto done = [this](Result<Lock, Error> lock) {
     if (lock) {

@@ -1,5 +1,7 @@
 #include "cli/no_daemon.h"
 
+#include <ginnel/remedy.h>
+
 #include <filesystem>
 
 namespace ginnel::cli {
@@ -31,13 +33,14 @@ bool targets_system_node(const Context& context, const Arguments& arguments) {
 }  // namespace
 
 Error explain_no_daemon(Error error, const Context& context, const Arguments& arguments) {
-  if (error.code != Errc::kNotRunning || error.hint != "ginnel up") return error;
+  if (error.code != Errc::kNotRunning || error.remedy != Remedy::kStartDaemon) return error;
   const store::StatePaths paths = state_paths(context, arguments);
   const bool joined = has_joined(paths);
   const bool gossip = !joined && is_gossip_directory(paths);
   const bool host = !joined && !gossip && targets_system_node(context, arguments);
   if (!joined && !gossip && !host) {
     error.text += ", and no node is set up yet";
+    error.remedy = Remedy::kJoinOrCreate;
     error.hint = "ginnel join --token-file FILE, or ginnel init --hub for a new network";
   } else if (gossip) {
     error.hint = "ginnel gossip, with the same flags as before";

@@ -13,6 +13,7 @@
 #include "cli/parse.h"
 #include "cli/standard_streams.h"
 #include "io/system_error.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::cli {
@@ -30,7 +31,8 @@ std::string error_text(const Error& error, bool json) {
     out = ginnel::printable(error.text.substr(end + 1), Newlines::kPreserved) + "\n";
   out += "ginnel: " + ginnel::printable(error.text.substr(0, end)) + " [" +
          std::string(code_name(error.code)) + "]\n";
-  if (!error.hint.empty()) out += "  -> " + ginnel::printable(error.hint) + "\n";
+  const std::string hint = doc::command_hint(error);
+  if (!hint.empty()) out += "  -> " + ginnel::printable(hint) + "\n";
   return out;
 }
 
@@ -70,6 +72,7 @@ Error with_command_context(Error error, const Parsed& parsed) {
                           error.text.starts_with(command + " ") ||
                           error.text.starts_with("cannot ");
   if (!has_prefix) error.text = command + ": " + error.text;
+  error.hint = doc::command_hint(error);
   if (error.hint == "ginnel help" && command != "help")
     error.hint = "ginnel " + command + " --help";
   error.hint = hint_with_dir(parsed.arguments.dir, error);

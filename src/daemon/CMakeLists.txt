@@ -50,7 +50,7 @@ ginnel_module(daemon_host COLD
     host_network/host_journal.cc host_network/host_router.cc host_network/host_routes.cc
     host_network/nftables.cc host_network/reconciler.cc host_network/time_servers.cc
     host_network/repair_log.cc tun/persistent_device.cc
-  DEPS ginnel_dns ginnel_io spdlog::spdlog resolv
+  DEPS ginnel_dns ginnel_doc ginnel_io spdlog::spdlog resolv
   TESTS dns/dns_server_test.cc dns/hosts_file_test.cc
     dns/hosts_text_test.cc dns/short_names_test.cc
     host_network/reconciler_test.cc host_network/time_servers_test.cc)

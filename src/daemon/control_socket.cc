@@ -1,5 +1,7 @@
 #include "daemon/control_socket.h"
 
+#include <ginnel/remedy.h>
+
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
@@ -86,7 +88,7 @@ Result<void, Error> ControlSocket::grant_group_access() const {
 void ControlSocket::handle_request(const local_api::Request& request,
                                    const local_api::Responder& responder, ApiRole role) {
   if (api_) return api_->handle_request(role, request, responder);
-  responder.fail({Errc::kFile, "the node has no control socket", "ginnel help E_DISK"});
+  responder.fail({Errc::kFile, "the node has no control socket", Remedy::kRepairDisk});
 }
 
 void ControlSocket::handle(const node::Event& event) {

@@ -19,6 +19,7 @@
 #include "io/linux/privileges.h"
 #include "proto/records/codec.h"
 #include "runtime/config/ports.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
@@ -300,9 +301,9 @@ bool Daemon::is_userspace_peer(const Id& peer) const {
 Result<void, Error> Daemon::activate_tun() {
   if (!routes_) return {};
   if (const auto failure = routes_->firewall_failure(); failure && config().tun.require_firewall) {
-    return Fail(Error{
-        failure->code, "cannot protect the overlay from the LAN: " + failure->text,
-        failure->hint + "; to run unprotected: ginnel config set tun.require_firewall false"});
+    return Fail(Error{failure->code, "cannot protect the overlay from the LAN: " + failure->text,
+                      doc::command_hint(*failure) +
+                          "; to run unprotected: ginnel config set tun.require_firewall false"});
   }
   if (auto done = tun_->activate(); !done) return done;
   routes_->update();
@@ -438,9 +439,11 @@ void Daemon::handle(const node::Event& event) {
   lookups_.handle(io::now(), event);
   if (proxy_streams_ && proxy_streams_->handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
-    log(*notice);
     warnings_.add(io::now(), *notice);
-    if (const auto document = events_.from_notice(*notice, event_time())) emit(*document);
+    node::Notice worded = *notice;
+    worded.text = doc::with_command_hint(notice->text, notice->remedy, notice->remedy_arguments);
+    log(worded);
+    if (const auto document = events_.from_notice(worded, event_time())) emit(*document);
   } else {
     if (std::holds_alternative<node::SelfChanged>(event)) {
       if (names_) names_->set_own_name(node().self().name);

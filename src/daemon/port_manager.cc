@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "daemon/port_forwarding.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::daemon {
 
@@ -59,8 +60,8 @@ std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,
 }
 
 void PortManager::report(const std::string& key, const Error& error) {
-  problems_.push_back(
-      {error.code, key + ": " + error.text, error.hint + "; then run `ginnel config reload`"});
+  problems_.push_back({error.code, key + ": " + error.text,
+                       doc::command_hint(error) + "; then run `ginnel config reload`"});
   spdlog::error("{} [{}]", problems_.back().text, code_name(error.code));
 }
 

@@ -4,6 +4,7 @@
 #include "base/internet.h"
 #include "daemon/recovery_traffic.h"
 #include "io/clock.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -12,7 +13,7 @@ namespace {
 std::optional<Error> error_with_context(const std::optional<Error>& error,
                                         const std::string& context) {
   if (!error) return std::nullopt;
-  return Error{error->code, context + ": " + error->text, error->hint};
+  return Error{error->code, context + ": " + error->text, *error};
 }
 
 // The advertised subnets that the node accepts, including those in conflict with a local range.
@@ -352,7 +353,7 @@ void RouteManager::report_side_effects() {
     for (const Error& effect : effects) {
       reported_effects_.insert(effect.text);
       if (!before.contains(effect.text))
-        callbacks_.on_route_change(effect.text + "; " + effect.hint);
+        callbacks_.on_route_change(effect.text + "; " + doc::command_hint(effect));
     }
   }
 }

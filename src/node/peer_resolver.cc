@@ -1,5 +1,7 @@
 #include "node/peer_resolver.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/peer_spec.h"
@@ -65,9 +67,10 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   const bool is_starting = records_.is_new() && records_.is_incomplete();
   if (found && !is_starting && admission_.verify(found->record.id)) {
     if (admission_.is_allowed(found->record.id)) return found->record.id;
-    return Fail(
-        Error{Errc::kDenied, std::string(peer) + " is not in this node's network.allow",
-              "add " + found->record.id.text() + " to it, then run `ginnel config reload`"});
+    return Fail(Error{Errc::kDenied,
+                      std::string(peer) + " is not in this node's network.allow",
+                      Remedy::kAllowPeer,
+                      {found->record.id.text()}});
   }
   const bool by_address = spec.address && std::ranges::count(self_.addresses, *spec.address) > 0;
   if (by_address || id == self_.id) return self_.id;
@@ -76,23 +79,21 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (holder && holder->id.is_nil()) {
     return Fail(Error{Errc::kUnknownPeer,
                       name + " is a WireGuard client: it has no Id and supports only IP traffic",
-                      "use the system ping with the address from `ginnel peers`; to change its "
-                      "name, revoke it and export it again"});
+                      Remedy::kUseSystemPing});
   }
   if (const auto claimant = trust_.pins().holder_of_name(spec.name); claimant && !holder) {
     return Fail(Error{Errc::kDenied,
                       acl::unapproved_name_text({.id = *claimant, .name = spec.name}),
-                      "ginnel policy show"});
+                      Remedy::kApproveName,
+                      {claimant->text(), spec.name}});
   }
   if (spec.has_foreign_domain()) return Fail(foreign_domain_error(peer, config_.network_name));
   const std::string prefix = spec.id        ? "no peer with Id "
                              : spec.address ? "no peer with address "
                                             : "no peer named ";
-  const char* hint =
-      hub_client_.is_lost() && !config_.hub
-          ? "no hub is reachable, so the peer list may be incomplete; see `ginnel status`"
-          : "run `ginnel peers` to list known peers";
-  return Fail(Error{Errc::kUnknownPeer, prefix + name, hint});
+  const Remedy remedy =
+      hub_client_.is_lost() && !config_.hub ? Remedy::kListPeersWithoutHub : Remedy::kListPeers;
+  return Fail(Error{Errc::kUnknownPeer, prefix + name, remedy});
 }
 
 }  // namespace ginnel::node

@@ -1,5 +1,7 @@
 #include "runtime/config_file.h"
 
+#include <ginnel/remedy.h>
+
 #include "crypto/base64.h"
 #include "io/file.h"
 #include "runtime/config/etcd_keys.h"
@@ -12,10 +14,10 @@ Result<std::string, Error> read_config_text(const std::filesystem::path& path) {
   const auto bytes = io::read_file(path, {.bytes_max = kConfigBytesMax});
   if (bytes) return std::string(as_string_view(*bytes));
   Error error = bytes.error();
-  if (error.code == Errc::kPermission) error.hint = "run as the file's owner, or with sudo";
+  if (error.code == Errc::kPermission) error.set_hint("run as the file's owner, or with sudo");
   std::error_code ignored;
   if (!std::filesystem::exists(path, ignored) && error.code == Errc::kFile)
-    error.hint = "ginnel init --hub or ginnel join --token-file FILE creates it";
+    error.set_remedy(Remedy::kCreateConfig);
   return Fail(error);
 }
 
@@ -91,7 +93,7 @@ bool is_in_dictionary(std::string_view secret) {
 
 Error weak_secret(const std::filesystem::path& path, std::string_view reason) {
   return {Errc::kSecretWeak, path.string() + ": the secret " + std::string(reason),
-          "generate one with `ginnel key new -o FILE` and set network.secret_file to FILE"};
+          Remedy::kGenerateSecret};
 }
 
 Result<void, Error> check_strength(const std::filesystem::path& path, std::string_view secret) {

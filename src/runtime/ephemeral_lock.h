@@ -1,5 +1,7 @@
 // An ephemeral daemon may have no state directory, so it locks a file next to its control socket.
 #pragma once
+#include <ginnel/remedy.h>
+
 #include "io/file.h"
 #include "runtime/setup.h"
 
@@ -17,7 +19,7 @@ inline Result<void, Error> check_no_ephemeral_daemon(const store::StatePaths& pa
   const auto lock = io::LockFile::acquire(ephemeral_lock_path(paths));
   if (lock || lock.error().code != Errc::kAlreadyRunning) return {};
   return Fail(
-      Error{Errc::kAlreadyRunning, lock.error().text, "ginnel down, or choose another --dir"});
+      Error{Errc::kAlreadyRunning, lock.error().text, Remedy::kStopDaemonOrChangeDirectory});
 }
 
 }  // namespace ginnel::runtime

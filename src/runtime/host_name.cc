@@ -1,5 +1,7 @@
 #include "runtime/host_name.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/address.h"
@@ -29,11 +31,10 @@ Result<std::string, Error> derive_node_name(std::string_view host) {
                               !Address::parse(host) && !is_digit_residue(name, host);
   if (is_distinctive) return name;
   if (host.empty() || host == kNoName)
-    return Fail(
-        Error{Errc::kUsage, "this host has no name", "specify a node name with --name NAME"});
+    return Fail(Error{Errc::kUsage, "this host has no name", Remedy::kSetNodeName});
   return Fail(Error{Errc::kUsage,
                     "the host name " + std::string(host) + " cannot be used as a node name",
-                    "specify a node name with --name NAME"});
+                    Remedy::kSetNodeName});
 }
 
 Result<std::string, Error> default_node_name() { return derive_node_name(io::host_name()); }

@@ -1,5 +1,7 @@
 #include "runtime/host_name.h"
 
+#include <ginnel/remedy.h>
+
 #include <gtest/gtest.h>
 
 namespace ginnel::runtime {
@@ -11,7 +13,7 @@ TEST(HostName, RejectsPlaceholderNames) {
     const auto name = derive_node_name(host);
     ASSERT_FALSE(name) << host;
     EXPECT_EQ(name.error().code, Errc::kUsage);
-    EXPECT_NE(name.error().hint.find("--name"), std::string::npos);
+    EXPECT_EQ(name.error().remedy, Remedy::kSetNodeName);
   }
 }
 
@@ -20,7 +22,7 @@ TEST(HostName, RejectsNamesLikelyToCollide) {
   for (const char* host : {"会计", "销售3", "___", "10.0.0.1", "fd00::1", "(none)", ""}) {
     const auto name = derive_node_name(host);
     ASSERT_FALSE(name) << host;
-    EXPECT_NE(name.error().hint.find("--name"), std::string::npos);
+    EXPECT_EQ(name.error().remedy, Remedy::kSetNodeName);
   }
   EXPECT_EQ(derive_node_name("4711").value(), "4711");
   EXPECT_EQ(derive_node_name("ip-10-0-0-1.ec2.internal").value(), "ip-10-0-0-1");

@@ -1,5 +1,7 @@
 #include "runtime/keys.h"
 
+#include <ginnel/remedy.h>
+
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -35,7 +37,7 @@ constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "se
 
 Error invalid_export_error(const std::string& reason) {
   return {Errc::kKeyUnreadable, "not a valid node backup or export: " + reason,
-          "use a file created by `ginnel hub backup`"};
+          Remedy::kUseHubBackup};
 }
 
 std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash)); }
@@ -101,7 +103,7 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
   if (!address.hub && open_etcd) storage = open_etcd(own.enrollment.network, address);
   if (!storage)
     return Fail(Error{Errc::kUnavailable, "the key-value store is in etcd, but hub.etcd is not set",
-                      "ginnel config check"});
+                      Remedy::kCheckConfig});
   auto rows = kv::Store(*storage, address.generation).dump_all();
   if (!rows) return Fail(kv::to_error(rows.error()));
   return json(crypto::to_base64(kv::encode(kv::Response{.entries = *std::move(rows)})));
@@ -246,7 +248,7 @@ bool has_identity(const store::StatePaths& paths) {
 
 Error existing_node_error(const store::StatePaths& paths) {
   return {Errc::kExists, paths.state.string() + " already contains a node",
-          "choose another directory with --dir"};
+          Remedy::kChangeDirectory};
 }
 
 Result<KeyInfo, Error> key_info(const store::StatePaths& paths) {
@@ -349,7 +351,8 @@ Result<void, Error> check_no_root_key(const store::StatePaths& paths) {
   if (std::error_code ignored; !std::filesystem::exists(path, ignored)) return {};
   return Fail(Error{Errc::kConflict,
                     "this would erase the network's root key, which cannot be replaced",
-                    "keep it with `ginnel admin move-root FILE`, or delete " + path.string()});
+                    Remedy::kMoveRootKey,
+                    {path.string()}});
 }
 
 bool holds_store_data(const store::StatePaths& paths) {
@@ -376,7 +379,7 @@ Result<kv::Entries, Error> read_exported_store(std::string_view text) {
   if (!encoded)
     return Fail(Error{Errc::kUsage,
                       "the backup is of a node that did not serve the key-value store",
-                      "use a backup of the hub that `ginnel status` shows"});
+                      Remedy::kUseStoreBackup});
   auto rows = kv::parse_response(crypto::from_base64(*encoded).value_or(ByteVector()));
   if (!rows) return Fail(invalid_export_error("the key-value store is malformed"));
   return std::move(rows->entries);
@@ -422,7 +425,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) {
     return Fail(Error{Errc::kAlreadyRunning, paths.state.string() + " is in use by a running node",
-                      "ginnel down, then retry"});
+                      Remedy::kStopDaemon});
   }
   if (!lock) return Fail(lock.error());
   auto document = decode_export(text);
@@ -433,7 +436,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   if (!force) {
     return Fail(Error{Errc::kExists,
                       paths.state.string() + " contains a different or unreadable node",
-                      "use --replace to overwrite it, or choose another directory with --dir"});
+                      Remedy::kReplaceOrChangeDirectory});
   }
   if (auto kept = kv::set_store_files_aside(paths.state); !kept) return Fail(kept.error());
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());

@@ -1,5 +1,7 @@
 #include "runtime/keys.h"
 
+#include <ginnel/remedy.h>
+
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -98,7 +100,7 @@ TEST_F(Keys, RejectsWeakOrWorldReadableSecret) {
     EXPECT_EQ(created.error().code, Errc::kSecretWeak) << secret;
     EXPECT_EQ(exit_code(created.error().code), 7);
     EXPECT_EQ(created.error().text.find("hunter2"), std::string::npos);
-    EXPECT_NE(created.error().hint.find("ginnel key new"), std::string::npos);
+    EXPECT_EQ(created.error().remedy, Remedy::kGenerateSecret);
   }
   make_node_dir("open", kSecret, 0644);
   EXPECT_EQ(init("open").error().code, Errc::kKeyFileMode);

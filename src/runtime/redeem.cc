@@ -1,5 +1,7 @@
 #include "runtime/redeem.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/drain.h"
@@ -29,39 +31,34 @@ Error clock_error(Nanoseconds hub_ahead) {
 
 Error rejection_error(const node::Rejection& rejection) {
   if (rejection.hub_clock_offset) return clock_error(*rejection.hub_clock_offset);
-  const std::string new_token_hint = "get a new token with `ginnel invite`";
   switch (rejection.code) {
     case RejectCode::kTokenInvalid:
-      return {Errc::kTokenInvalid, "join: the hub does not recognize this token", new_token_hint};
+      return {Errc::kTokenInvalid, "join: the hub does not recognize this token",
+              Remedy::kGetToken};
     case RejectCode::kTokenUsed:
-      return {Errc::kTokenUsed, "join: the token has no uses left", new_token_hint};
+      return {Errc::kTokenUsed, "join: the token has no uses left", Remedy::kGetToken};
     case RejectCode::kTokenExpired:
-      return {Errc::kTokenExpired, "join: the token has expired", new_token_hint};
+      return {Errc::kTokenExpired, "join: the token has expired", Remedy::kGetToken};
     case RejectCode::kTokenCancelled:
-      return {Errc::kTokenRevoked, "join: the token was revoked", new_token_hint};
+      return {Errc::kTokenRevoked, "join: the token was revoked", Remedy::kGetToken};
     case RejectCode::kNameTaken:
-      return {Errc::kNameTaken, "join: " + rejection.text,
-              "choose another name with --name; if this machine had it before, run "
-              "`ginnel invite --replace NAME` (--name NAME if it was revoked)"};
+      return {Errc::kNameTaken, "join: " + rejection.text, Remedy::kChooseNodeName};
     case RejectCode::kRevoked:
-      return {Errc::kRevoked, "join: " + rejection.text,
-              "ginnel join --new-identity, with another --name or a token from `ginnel invite "
-              "--name NAME`"};
+      return {Errc::kRevoked, "join: " + rejection.text, Remedy::kJoinWithNewIdentity};
+    case RejectCode::kUnconfirmed:
+      return {Errc::kDenied, "join: " + rejection.text, Remedy::kAskToReadmit};
     case RejectCode::kVersion:
       return {Errc::kVersion, "join: " + rejection.text,
               "upgrade the older side, then retry with the same token"};
-    case RejectCode::kBusy:
-      return {Errc::kTimeout, "join: " + rejection.text, "try again, or increase --timeout"};
+    case RejectCode::kBusy: return {Errc::kTimeout, "join: " + rejection.text, Remedy::kRetryJoin};
     case RejectCode::kWrongNetwork:
-      return {Errc::kWrongNetwork, "join: " + rejection.text, new_token_hint};
+      return {Errc::kWrongNetwork, "join: " + rejection.text, Remedy::kGetToken};
     case RejectCode::kCertificateExpired:
       return {Errc::kDenied, "join: the hub's certificate is expired or not yet valid",
-              "run `ginnel doctor` on the hub for details"};
+              Remedy::kDiagnoseHub};
     case RejectCode::kInternal:
-      return {
-          Errc::kDenied, "join: " + rejection.text,
-          "fix the problem on the hub (see `ginnel doctor` there), then retry with the same token"};
-    default: return {Errc::kDenied, "join: " + rejection.text, new_token_hint};
+      return {Errc::kDenied, "join: " + rejection.text, Remedy::kRepairHubAndRetry};
+    default: return {Errc::kDenied, "join: " + rejection.text, Remedy::kGetToken};
   }
 }
 

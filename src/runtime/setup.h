@@ -19,9 +19,9 @@ struct NodeSummary {
   Id id;
   std::string name;
   std::string network;
-  std::vector<std::string> addresses;       // overlay addresses, IPv4 first, no prefix length
-  std::optional<std::string> setup_hint{};  // what the user still has to do
-  bool changed = true;                      // false if the node already existed as requested
+  std::vector<std::string> addresses;  // overlay addresses, IPv4 first, no prefix length
+  std::optional<Error> setup_hint{};   // what the user still has to do
+  bool changed = true;                 // false if the node already existed as requested
 };
 
 // The error for trying to turn a peer into a hub, prefixed with `context`.

@@ -137,7 +137,7 @@ TEST_F(Setup, JoinRejectsMalformedTokens) {
 
 TEST_F(Setup, InitReportsRequiredPortForwarding) {
   InitOptions options{paths_, true, "", "h", Endpoint{{}, 7710}, "1.2.3.4:9000", {}};
-  EXPECT_THAT(init_node(options).value().setup_hint.value(), HasSubstr("UDP port 9000"));
+  EXPECT_THAT(init_node(options).value().setup_hint.value().text, HasSubstr("UDP port 9000"));
   EXPECT_TRUE(init().value().setup_hint) << "the hint must be repeated";
 }
 
@@ -266,7 +266,7 @@ TEST_F(Setup, RejectsConfigContradictingCertificate) {
     const auto state = load_startup_state(paths_, no_environment);
     ASSERT_FALSE(state) << text;
     EXPECT_EQ(state.error().code, Errc::kConfigValue) << text;
-    EXPECT_FALSE(state.error().hint.empty());
+    EXPECT_FALSE(state.error().hint.empty() && state.error().remedy == Remedy{});
   }
   write_toml(good + "\n[network]\ncidr = \"" + own + "\"\n");
   EXPECT_TRUE(load_startup_state(paths_, no_environment));

@@ -1,19 +1,20 @@
 #include "runtime/startup_state.h"
 
+#include <ginnel/remedy.h>
+
 #include "crypto/sign.h"
 #include "runtime/ephemeral_lock.h"
 
 namespace ginnel::runtime {
 
 Error not_joined_error(const store::StatePaths& paths) {
-  return {Errc::kNotJoined, paths.state.string() + ": no identity found",
-          "ginnel join --token-file FILE, or ginnel init --hub"};
+  return {Errc::kNotJoined, paths.state.string() + ": no identity found", Remedy::kJoinOrCreate};
 }
 
 namespace {
 
 Error lock_error(Error error) {
-  if (error.code == Errc::kAlreadyRunning) error.hint = "ginnel down, or choose another --dir";
+  if (error.code == Errc::kAlreadyRunning) error.set_remedy(Remedy::kStopDaemonOrChangeDirectory);
   return error;
 }
 
@@ -22,16 +23,15 @@ Error lock_error(Error error) {
 Result<void, Error> check_matches_enrollment(const ConfigFile& file,
                                              const store::Enrollment& enrollment) {
   const config::Config& config = file.loaded.config;
-  const auto mismatch = [&](const std::string& text, std::string hint) {
-    return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + text, std::move(hint)});
+  const auto mismatch = [&](const std::string& text, auto advice) {
+    return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + text, advice});
   };
   // A rename does not update the file, which may be read-only, so tolerate the mismatch.
   const bool was_renamed = enrollment.current_name() != enrollment.name;
   if (!was_renamed && !config.node.name.empty() && config.node.name != enrollment.name) {
-    return mismatch(
-        "node.name is \"" + config.node.name + "\", but the certificate has \"" + enrollment.name +
-            "\"",
-        "revert the change; to rename the node, run `ginnel nodes set PEER --name NAME`");
+    return mismatch("node.name is \"" + config.node.name + "\", but the certificate has \"" +
+                        enrollment.name + "\"",
+                    Remedy::kRevertName);
   }
   if (config.network.cidr && *config.network.cidr != enrollment.cidr) {
     return mismatch("network.cidr is " + config.network.cidr->text() + ", but the network uses " +
@@ -40,10 +40,8 @@ Result<void, Error> check_matches_enrollment(const ConfigFile& file,
   }
   const bool hub = enrollment.role == Role::kHub;
   if (config.hub.has_value() == hub) return {};
-  return mismatch(hub ? "[hub] is missing, but this node is a hub"
-                      : "[hub] is present, but this node is a peer",
-                  hub ? "restore the [hub] section"
-                      : "remove [hub], or join with a token from ginnel invite --hub --name NAME");
+  if (hub) return mismatch("[hub] is missing, but this node is a hub", "restore the [hub] section");
+  return mismatch("[hub] is present, but this node is a peer", Remedy::kRemoveHubSection);
 }
 
 // Returns nullopt if the node enrolled with a token.
@@ -63,7 +61,7 @@ Result<std::optional<wire::SharedSecretKeys>, Error> load_secret_network(
   return Fail(Error{
       Errc::kWrongNetwork,
       file.path.string() + ": the secret in network.secret_file does not match this node's network",
-      "restore the previous secret, or run ginnel leave --forget and then ginnel init"});
+      Remedy::kRestoreSecret});
 }
 
 }  // namespace

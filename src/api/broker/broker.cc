@@ -1,5 +1,7 @@
 #include "api/broker/broker.h"
 
+#include <ginnel/remedy.h>
+
 #include "api/broker/endpoints.h"
 #include "node/kv/kv_service.h"
 
@@ -19,7 +21,7 @@ Error node_full_error() {
 }
 
 std::optional<Error> offline_reason(const node::Node& core) {
-  Error reason{Errc::kHubUnreachable, "no hub has responded yet", "ginnel hubs"};
+  Error reason{Errc::kHubUnreachable, "no hub has responded yet", Remedy::kListHubs};
   for (const node::HubStatus& hub : core.status().hubs()) {
     if (hub.state == PeerState::kOnline && has_access_rules(core)) return std::nullopt;
     if (hub.diagnosis && reason.code == Errc::kHubUnreachable) reason = *hub.diagnosis;
@@ -33,7 +35,7 @@ Result<CallData, Error> describe_path(node::Node& core, Instant now, const Statu
   if (request.kind == StatusRequest::Kind::kWhy)
     return CallData(core.status().path_attempts(now, *id));
   if (const auto info = core.status().peer_info(now, *id)) return CallData(info->path);
-  return Fail(Error{Errc::kUnknownPeer, "no peer is known as " + request.peer, "ginnel peers"});
+  return Fail(Error{Errc::kUnknownPeer, "no peer is known as " + request.peer, Remedy::kListPeers});
 }
 
 Result<CallData, Error> answer_status(node::Node& core, Instant now, const StatusRequest& request) {
@@ -401,7 +403,7 @@ void Broker::name_offline_reason(Error& error) const {
   const auto reason = offline_reason(core_);
   if (!reason || reason->code == Errc::kHubUnreachable) return;
   error.text += "; this node is offline: " + reason->text;
-  error.hint = reason->hint;
+  error = {error.code, error.text, *reason};
 }
 
 // `result.call` is the core's call.

@@ -1,5 +1,7 @@
 #include "api/broker/protocol.h"
 
+#include <ginnel/remedy.h>
+
 #include <bit>
 #include <tuple>
 
@@ -18,7 +20,9 @@ auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel, v.is_observe
 auto fields(Is<wire::Durable> auto& v) {
   return std::tie(v.id, v.deliveries, v.label, v.after, v.is_tracked);
 }
-auto fields(Is<Error> auto& v) { return std::tie(v.code, v.text, v.hint, v.application_code); }
+auto fields(Is<Error> auto& v) {
+  return std::tie(v.code, v.text, v.hint, v.application_code, v.remedy, v.remedy_arguments);
+}
 auto fields(Is<Send> auto& v) {
   return std::tie(v.call, v.kind, v.peer, v.channel, v.batch, v.delivery);
 }
@@ -79,7 +83,8 @@ auto fields(Is<MemberInfo> auto& v) {
 auto fields(Is<MasterInfo> auto& v) { return std::tie(v.id, v.name, v.fence, v.here); }
 auto fields(Is<HubInfo> auto& v) { return std::tie(v.id, v.name, v.state, v.endpoint, v.rtt); }
 auto fields(Is<Attempt> auto& v) {
-  return std::tie(v.local, v.remote, v.kind, v.result, v.reason, v.fix, v.at);
+  return std::tie(v.local, v.remote, v.kind, v.result, v.reason, v.fix, v.at, v.remedy,
+                  v.remedy_arguments);
 }
 auto fields(Is<StatusRequest> auto& v) { return std::tie(v.kind, v.peer, v.set, v.del); }
 auto fields(Is<SharedValue> auto& v) {
@@ -126,6 +131,7 @@ class Encoder {
   }
   void put(bool value) { grow(1).u8(value); }
   void put(Enumeration auto value) { grow(1).u8(static_cast<std::uint8_t>(value)); }
+  void put(Remedy value) { grow(2).u16le(static_cast<std::uint16_t>(value)); }
   void put(std::uint32_t value) { grow(4).u32le(value); }
   void put(std::uint64_t value) { grow(8).u64le(value); }
   void put(Nanoseconds value) { put(static_cast<std::uint64_t>(value.count())); }
@@ -193,6 +199,8 @@ class Decoder {
       kind = static_cast<Kind>(below(static_cast<int>(std::get<Kind>(kLastEnumerators)) + 1));
     }
   }
+  // A later release may send a remedy that this one does not know. It then has no name or wording.
+  void get(Remedy& value) { value = Remedy{r_.u16le()}; }
   void get(std::uint32_t& value) { value = r_.u32le(); }
   void get(std::uint64_t& value) { value = r_.u64le(); }
   void get(Nanoseconds& value) { value = Nanoseconds(static_cast<std::int64_t>(r_.u64le())); }
@@ -298,6 +306,10 @@ Result<Command, FrameError> pop_command(ConstBytes& input) {
 }
 Result<Notification, FrameError> pop_notification(ConstBytes& input) {
   return pop_frame<Notification>(input, kResultBytesMax);
+}
+
+Error malformed_result_error() {
+  return {Errc::kInternal, "malformed response from the daemon", Remedy::kCompareVersions};
 }
 
 }  // namespace ginnel::broker

@@ -230,9 +230,7 @@ Result<Command, FrameError> pop_command(ConstBytes& input);
 Result<Notification, FrameError> pop_notification(ConstBytes& input);
 Result<CallData, FrameError> pop_call_data(ConstBytes& input);
 
-inline Error malformed_result_error() {
-  return {Errc::kInternal, "malformed response from the daemon", "ginnel version"};
-}
+Error malformed_result_error();
 
 template <class T>
 Result<T, Error> parse_call_data(ConstBytes input) {

@@ -54,6 +54,11 @@ ginnel_error to_c_error(const Error& error) {
   copy_truncated(out.text, error.text);
   copy_truncated(out.hint, error.hint);
   out.application_code = error.application_code;
+  copy_truncated(out.remedy, remedy_name(error.remedy));
+  for (const std::string& argument : error.remedy_arguments) {
+    if (out.remedy_argument_count == std::size(out.remedy_arguments)) break;
+    copy_truncated(out.remedy_arguments[out.remedy_argument_count++], argument);
+  }
   return out;
 }
 

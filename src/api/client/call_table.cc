@@ -1,5 +1,7 @@
 #include "api/client/call_table.h"
 
+#include <ginnel/remedy.h>
+
 #include "api/held_lock.h"
 #include "proto/kv/messages.h"
 
@@ -7,7 +9,7 @@ namespace ginnel::api {
 namespace {
 
 Error lease_expired_error() {
-  return {Errc::kNotMaster, "lock lost: its lease was not renewed in time", "ginnel status"};
+  return {Errc::kNotMaster, "lock lost: its lease was not renewed in time", Remedy::kShowStatus};
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "api/client/client.h"
 
 #include <ginnel/node.h>
+#include <ginnel/remedy.h>
 
 #include "node/common/reserved_channels.h"
 #include "node/node.h"
@@ -83,7 +84,7 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
   if (peer == kAnyResponder) {
     return Fail(executor_->explain({Errc::kUsage,
                                     "only a request or an acknowledged message can go to @any",
-                                    "use send_acked(), or --ack"}));
+                                    Remedy::kSendAcknowledged}));
   }
   Result<void, Error> result;
   const auto attempt = [&] {

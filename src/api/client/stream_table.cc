@@ -365,7 +365,7 @@ void StreamTable::apply(State& stream, const broker::StreamRemoved& removed) {
 void StreamTable::abort(const Error& reason) {
   const bool is_permanent = reason.code == Errc::kClosed;
   if (is_permanent) close_all();
-  const Error error = is_permanent ? reason : Error{Errc::kUnreachable, reason.text, reason.hint};
+  const Error error = is_permanent ? reason : Error{Errc::kUnreachable, reason.text, reason};
   const Guard lock(mutex_);
   for (const auto& [number, stream] : std::exchange(streams_, {})) {
     stream->is_closed = true;

@@ -1,5 +1,7 @@
 #include "api/daemon_client/broker_connection.h"
 
+#include <ginnel/remedy.h>
+
 #include "io/clock.h"
 #include "runtime/local_api/client.h"
 
@@ -7,7 +9,7 @@ namespace ginnel::api {
 namespace {
 
 Error connection_lost_error() {
-  return {Errc::kNotRunning, "lost connection to the daemon", "ginnel up"};
+  return {Errc::kNotRunning, "lost connection to the daemon", Remedy::kStartDaemon};
 }
 
 }  // namespace
@@ -82,7 +84,7 @@ Result<void, Error> BrokerConnection::receive() {
   for (; frame; frame = broker::pop_notification(input)) client_.handle(*std::move(frame));
   socket_->keep_input(input);
   if (frame.error() == broker::FrameError::kIncomplete) return {};
-  return Fail(Error{Errc::kInternal, "malformed frame from the daemon", "ginnel version"});
+  return Fail(Error{Errc::kInternal, "malformed frame from the daemon", Remedy::kCompareVersions});
 }
 
 Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
@@ -95,8 +97,8 @@ Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
   local_api::ResponseReader reader;
   reader.feed(text);
   if (reader.next())
-    return Fail(
-        Error{Errc::kVersion, "the daemon did not upgrade the connection", "ginnel version"});
+    return Fail(Error{Errc::kVersion, "the daemon did not upgrade the connection",
+                      Remedy::kCompareVersions});
   if (reader.error()) return Fail(*reader.error());
   return {};
 }

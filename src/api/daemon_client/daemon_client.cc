@@ -2,6 +2,7 @@
 
 #include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/client.h"
 
 namespace ginnel::api {
@@ -29,7 +30,7 @@ DaemonClient::DaemonClient(const std::filesystem::path& socket,
                            Hints hints)
     : Backend(make_executor(*events, loop), linger), events_(std::move(events)) {
   events_->close_on_fork();
-  if (hints == Hints::kCommands) executor()->keep_command_hints();
+  if (hints == Hints::kCommands) executor()->set_wording(doc::command_hint);
   executor()->start();
   executor()->call([&] {
     connection_.emplace(*events_, socket, client());

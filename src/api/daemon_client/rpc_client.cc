@@ -1,5 +1,7 @@
 #include "api/daemon_client/rpc_client.h"
 
+#include <ginnel/remedy.h>
+
 #include "io/clock.h"
 #include "runtime/local_api/client.h"
 
@@ -54,7 +56,8 @@ void RpcClient::handle(std::uint64_t id, io::Ready ready) {
   events_.set_interest(socket.fd(), {.read = true, .write = can_send && socket.unsent() > 0});
   if (!ready.read) return;
   if (!socket.receive())
-    return finish(id, Fail(Error{Errc::kNotRunning, "lost connection to the daemon", "ginnel up"}));
+    return finish(
+        id, Fail(Error{Errc::kNotRunning, "lost connection to the daemon", Remedy::kStartDaemon}));
   call.reader.feed(as_string_view(socket.input()));
   socket.keep_input({});
   while (const auto text = call.reader.next()) call.body += *text;

@@ -249,7 +249,7 @@ Future<Result<Node, Error>> Node::create(const Options& options) {
 
 Result<void, Error> check_policy(std::string_view toml) {
   if (const auto policy = config::load_policy(toml); !policy)
-    return Fail(api::reword_for_library(policy.error()));
+    return Fail(api::with_library_hint(policy.error()));
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "api/library_hints.h"
 #include "base/printable.h"
 
 namespace ginnel::api {
@@ -47,8 +48,9 @@ void NodeLog::deliver(LogLevel level, const std::string& text) {
 
 void NodeLog::handle(const node::Node& core, Instant now, const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
-    write(to_log_level(notice->level),
-          notice->text + (notice->code.empty() ? "" : " [" + notice->code + "]"));
+    const std::string hint = api::library_hint(notice->remedy, notice->remedy_arguments);
+    write(to_log_level(notice->level), notice->text + (hint.empty() ? "" : "; " + hint) +
+                                           (notice->code.empty() ? "" : " [" + notice->code + "]"));
   } else if (const auto* changed = std::get_if<node::HubChanged>(&event)) {
     const auto hub = core.status().peer_info(now, changed->hub);
     const std::string name = hub ? hub->name : changed->hub.text();

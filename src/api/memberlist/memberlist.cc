@@ -104,7 +104,7 @@ Memberlist::~Memberlist() { MemberlistImpl::destroy(std::move(impl_)); }
 
 Result<Memberlist, Error> Memberlist::create(MemberlistOptions options) {
   auto impl = MemberlistImpl::create(std::move(options));
-  if (!impl) return Fail(api::reword_for_library(impl.error()));
+  if (!impl) return Fail(api::with_library_hint(impl.error()));
   return Memberlist(*std::move(impl));
 }
 

@@ -63,7 +63,7 @@ void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
   set_accepting(true);
   if (!stream) return options_.on_failed(stream.error());
   const auto on_closed = [this, id](const std::optional<Error>& error) {
-    if (error) options_.on_failed({error->code, "connection broken: " + error->text, error->hint});
+    if (error) options_.on_failed({error->code, "connection broken: " + error->text, *error});
     bridges_.erase(id);
     set_accepting(true);
   };

@@ -67,8 +67,7 @@ Result<kv::Response, Error> StoreTransfer::call(Side& side, kv::Operation operat
   const auto reply =
       fetch<doc::StoreMessage>(context_, arguments_, post_request("/v1/kv/transfer", body));
   if (!reply)
-    return Fail(
-        Error{reply.error().code, side.name + ": " + reply.error().text, reply.error().hint});
+    return Fail(Error{reply.error().code, side.name + ": " + reply.error().text, reply.error()});
   side.hub = reply->hub;
   return response_in(*reply);
 }

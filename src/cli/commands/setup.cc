@@ -18,6 +18,7 @@
 #include "daemon/run_daemon.h"
 #include "runtime/api_server/server.h"
 #include "runtime/config/values.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/keys.h"
 
 namespace ginnel::cli {
@@ -85,7 +86,9 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
     print_next_step(context, arguments, next_command);
   }
   if (summary.setup_hint)
-    context.err << "ginnel: " << arguments.command << ": " << *summary.setup_hint << "\n";
+    context.err << "ginnel: " << arguments.command << ": "
+                << doc::with_command_hint(summary.setup_hint->text, summary.setup_hint->remedy)
+                << "\n";
   return 0;
 }
 
@@ -252,9 +255,9 @@ Result<void, Error> check_membership(const runtime::JoinOptions& options) {
   if (online) return {};
   const Errc code = online.error().code;
   if (code == Errc::kRevoked || code == Errc::kCertificate || code == Errc::kDuplicateIdentity) {
-    const std::string_view hint = find_hub_error(code)->hint;
-    return Fail(Error{code, "join: " + online.error().text,
-                      options.hub ? adapt_hint_for_hub(hint) : std::string(hint)});
+    Error error{code, "join: " + online.error().text, make_hub_error(code, "")};
+    if (options.hub) adapt_remedy_for_hub(error);
+    return Fail(std::move(error));
   }
   options.on_progress("this node is a member, but " + online.error().text +
                       "; if the hub has moved, run `ginnel hub moved HOST`");
@@ -392,7 +395,10 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
   const auto joined = daemon::join_behind_kill_switch(*options, context.get_environment);
   if (!joined) return Fail(joined.error());
   warn_if_named_differently(context, arguments, joined->name);
-  if (joined->setup_hint) context.err << "ginnel: up: " << *joined->setup_hint << "\n";
+  if (joined->setup_hint)
+    context.err << "ginnel: up: "
+                << doc::with_command_hint(joined->setup_hint->text, joined->setup_hint->remedy)
+                << "\n";
   return joined->changed;
 }
 

@@ -15,6 +15,7 @@
 #include "daemon/tun/persistent_device.h"
 #include "io/clock.h"
 #include "io/file.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/keys.h"
 #include "runtime/setup.h"
@@ -115,7 +116,7 @@ Outcome lift_kill_switch(Context& context, const Arguments& arguments) {
   if (kill_switch.is_blocking())
     return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
   if (const auto foreign = kill_switch.find_foreign())
-    print_note(context, arguments, foreign->text + "; " + foreign->hint);
+    print_note(context, arguments, foreign->text + "; " + doc::command_hint(*foreign));
   return 0;
 }
 
@@ -134,8 +135,8 @@ Outcome remove_device(Context& context, const Arguments& arguments, daemon::Devi
   if (done || removal == daemon::DeviceRemoval::kNever) return 0;
   if (removal == daemon::DeviceRemoval::kAlways) return Fail(done.error());
   if (!arguments.json)
-    context.err << "the TUN device remains: " << done.error().text << "; " << done.error().hint
-                << "\n";
+    context.err << "the TUN device remains: " << done.error().text << "; "
+                << doc::command_hint(done.error()) << "\n";
   return 0;
 }
 

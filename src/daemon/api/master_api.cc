@@ -1,5 +1,7 @@
 #include "daemon/api/master_api.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "daemon/daemon.h"
@@ -65,9 +67,7 @@ bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
   const auto master = mastership.master(now);
   if (!master || !raft::is_applied(change.conf_change, master->members)) {
     change.responder.fail(
-        Error{Errc::kNoQuorum, "cannot change the voters: no quorum",
-              "start the hubs that `ginnel hubs` shows as down; if one is permanently lost, run "
-              "`ginnel hub recover --yes`, then revoke it"});
+        Error{Errc::kNoQuorum, "cannot change the voters: no quorum", Remedy::kStartHubsOrRecover});
     return true;
   }
   const auto member = std::ranges::find(master->members, change.conf_change.id, &raft::Member::id);

@@ -7,6 +7,7 @@
 #include "runtime/admin/calls.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/rules.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/json_util.h"
 
 namespace ginnel::daemon {
@@ -136,7 +137,7 @@ void PolicyApi::add_dns_state(doc::Policy& policy) const {
     policy.published_in = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
   add_dns_warnings(sources, publisher, policy.warnings);
   for (const Error& problem : daemon_.overlay_dns().split_problems())
-    policy.warnings.push_back(problem.text + "; " + problem.hint);
+    policy.warnings.push_back(problem.text + "; " + doc::command_hint(problem));
 }
 
 void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Responder& responder) {

@@ -3,6 +3,7 @@
 #include "base/join_text.h"
 #include "daemon/daemon.h"
 #include "runtime/config/edit.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -120,7 +121,7 @@ doc::RouteList RouteApi::listing() const {
     broken = manager->broken();
     for (const auto& problems :
          {manager->forwarding_problems(broken), manager->problems(), manager->side_effects()}) {
-      for (const Error& e : problems) warnings.push_back({e.text, e.hint});
+      for (const Error& e : problems) warnings.push_back({e.text, doc::command_hint(e)});
     }
   }
   if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {

@@ -1,5 +1,7 @@
 #include "daemon/diagnostics/checks.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/hub_errors.h"
@@ -8,6 +10,7 @@
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -62,7 +65,8 @@ Check check_config(const NodeFacts& node) {
   constexpr std::string_view kCode = "E_CONFIG_VALUE";
   if (!node.config_error) return ok(kCode, "ginnel.toml is valid");
   return {kCode, Severity::kError, first_line(node.config_error->text),
-          node.config_error->hint.empty() ? "ginnel config check" : node.config_error->hint};
+          doc::command_hint(*node.config_error).empty() ? "ginnel config check"
+                                                        : doc::command_hint(*node.config_error)};
 }
 
 // Running doctor before joining a network is not an error.
@@ -71,8 +75,9 @@ Check check_identity(const NodeFacts& node, const Daemon& daemon) {
   if (daemon) return ok(kCode, "the daemon is running");
   if (node.identity_error) {
     return {kCode, Severity::kError, node.identity_error->text,
-            node.identity_error->hint.empty() ? "run doctor as the user that runs the node"
-                                              : node.identity_error->hint};
+            doc::command_hint(*node.identity_error).empty()
+                ? "run doctor as the user that runs the node"
+                : doc::command_hint(*node.identity_error)};
   }
   if (node.joined) return ok(kCode, "identity is readable; the daemon is not running");
   return ok(kCode, "not joined yet (ginnel join or ginnel init); checking the host only");
@@ -93,7 +98,8 @@ Check check_tun(const HostFacts& host, const NodeFacts& node, const Daemon& daem
   if (has_tun(daemon)) return ok(kCode, "TUN device is up");
   if (host.tun_error) {
     return {kCode, missing_tun_severity(node),
-            "cannot create a TUN device: " + host.tun_error->text, host.tun_error->hint};
+            "cannot create a TUN device: " + host.tun_error->text,
+            doc::command_hint(*host.tun_error)};
   }
   if (!daemon) return ok(kCode, "a TUN device can be created");
   return {kCode, missing_tun_severity(node),
@@ -174,7 +180,7 @@ Check check_reverse_path(const HostFacts& host) {
 Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   constexpr std::string_view kCode = "E_FORWARDING";
   if (const auto& foreign = node.foreign_kill_switch)
-    return {kCode, Severity::kWarning, foreign->text, foreign->hint};
+    return {kCode, Severity::kWarning, foreign->text, doc::command_hint(*foreign)};
   if (node.kill_switch_blocks) {
     return {kCode, Severity::kWarning,
             "the kill switch blocks internet access while the tunnel is down",
@@ -211,7 +217,7 @@ Check check_port(const NodeFacts& node, const Daemon& daemon,
   if (!bind_error) return ok(kCode, "the UDP port is free" + suffix);
   const bool can_fall_back = !config::listen_address(node.config);
   return {kCode, can_fall_back ? Severity::kWarning : Severity::kError, bind_error->text,
-          bind_error->hint};
+          doc::command_hint(*bind_error)};
 }
 
 Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
@@ -240,7 +246,8 @@ static bool is_unused_alternative(const SurveyedHub& hub, const Survey& survey) 
 
 Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
-  if (survey.error) return {kCode, Severity::kError, survey.error->text, survey.error->hint};
+  if (survey.error)
+    return {kCode, Severity::kError, survey.error->text, doc::command_hint(*survey.error)};
   if (node.hubs.empty()) {
     return ok(kCode, node.hub ? "no other hub is known" : "no hub is known yet");
   }
@@ -285,16 +292,16 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
     return {kCode, severity, "the host firewall blocks UDP to " + join_with_commas(unreachable),
             "allow outbound UDP to these addresses (see `nft list ruleset`)"};
   }
-  const Error error = make_hub_error(Errc::kHubUnreachable, join_with_commas(unreachable));
-  return {kCode, severity, error.text,
-          error.hint + std::string(reachable.empty() ? kHubMovedHint : "")};
+  Error error = make_hub_error(Errc::kHubUnreachable, join_with_commas(unreachable));
+  if (reachable.empty()) error.set_remedy(Remedy::kCheckHubOrItsAddress);
+  return {kCode, severity, error.text, doc::command_hint(error)};
 }
 
 Check check_hub_names(const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_NAME";
   if (survey.unresolved.empty()) return ok(kCode, "all hub names resolve");
   const Error error = make_hub_error(Errc::kHubName, join_with_commas(survey.unresolved));
-  return {kCode, Severity::kError, error.text, error.hint};
+  return {kCode, Severity::kError, error.text, doc::command_hint(error)};
 }
 
 Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& daemon,
@@ -304,7 +311,7 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
   const auto& configured = node.config.hub->public_addresses;
   if (config::is_missing_public_address(node.config)) {
     const Error warning = config::missing_public_address_error();
-    return {kCode, Severity::kWarning, warning.text, warning.hint};
+    return {kCode, Severity::kWarning, warning.text, doc::command_hint(warning)};
   }
   if (configured.empty())
     return ok(kCode, "hub.public is not set; peers use the address in their own configuration");
@@ -350,7 +357,7 @@ Check check_witness(const NodeFacts& node, const Daemon& daemon) {
   if (!daemon) return ok(kCode, "witness: not checked (the daemon is not running)");
   if (!daemon->lacks_witness) return ok(kCode, "no additional witness is needed");
   const Error warning = make_no_witness_error();
-  return {kCode, Severity::kWarning, warning.text, warning.hint};
+  return {kCode, Severity::kWarning, warning.text, doc::command_hint(warning)};
 }
 
 Check check_clock(const Survey& survey) {
@@ -363,7 +370,7 @@ Check check_clock(const Survey& survey) {
   }
   const Error problem = make_clock_error({.local_time = survey.clock, .hub_ahead = *ahead});
   return {kCode, skew < kClockSkewMax ? Severity::kWarning : Severity::kError, problem.text,
-          problem.hint};
+          doc::command_hint(problem)};
 }
 
 Check check_path_mtu(const Survey& survey) {

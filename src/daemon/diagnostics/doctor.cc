@@ -12,6 +12,7 @@
 #include "io/udp_socket.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -69,7 +70,7 @@ Check check_disk(const store::StatePaths& paths) {
   constexpr std::string_view kCode = "E_DISK";
   for (const auto& directory : {paths.state, paths.socket.parent_path()}) {
     if (auto problem = io::check_disk_writable(directory))
-      return {kCode, Severity::kError, std::move(problem->text), std::move(problem->hint)};
+      return {kCode, Severity::kError, std::move(problem->text), doc::command_hint(*problem)};
   }
   return {kCode, Severity::kOk, "state and socket directories are writable", ""};
 }

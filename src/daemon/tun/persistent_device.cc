@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "daemon/host_network/host_journal.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -69,7 +70,8 @@ std::unique_ptr<io::Tun> PersistentDevice::reattach(std::size_t queues) const {
   if (queues > 1) {
     const auto removed = release(DeviceRemoval::kIfUnused);
     if (removed) return nullptr;
-    spdlog::warn("cannot add TUN queues: {}; {}", removed.error().text, removed.error().hint);
+    spdlog::warn("cannot add TUN queues: {}; {}", removed.error().text,
+                 doc::command_hint(removed.error()));
   }
   auto tun = io::Tun::open({.name = link->name});
   return tun ? *std::move(tun) : nullptr;

@@ -1,5 +1,7 @@
 #include "io/file.h"
 
+#include <ginnel/remedy.h>
+
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -124,9 +126,8 @@ Result<void, Error> make_directory(const std::filesystem::path& directory, mode_
   if (!error && ::chmod(directory.c_str(), mode) == 0) return {};
   const int error_number = error ? error.value() : errno;
   Error failure = file_error(error_number, "create directory", directory);
-  failure.hint = failure.code == Errc::kPermission
-                     ? "run with sudo, or choose another directory with --dir"
-                     : "choose another directory with --dir";
+  failure.set_remedy(failure.code == Errc::kPermission ? Remedy::kChangeUserOrDirectory
+                                                       : Remedy::kChangeDirectory);
   return Fail(std::move(failure));
 }
 

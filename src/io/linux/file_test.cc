@@ -1,5 +1,7 @@
 #include "io/file.h"
 
+#include <ginnel/remedy.h>
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <sys/stat.h>
@@ -94,7 +96,8 @@ TEST_F(LinuxFiles, MakeDirectoryErrorIncludesPathAndHint) {
   const auto result = make_directory(directory_ / "file" / "below", 0755);
   ASSERT_FALSE(result);
   EXPECT_THAT(result.error().text, testing::HasSubstr((directory_ / "file" / "below").string()));
-  EXPECT_THAT(result.error().hint, testing::HasSubstr("--dir"));
+  EXPECT_THAT(result.error().remedy,
+              testing::AnyOf(Remedy::kChangeDirectory, Remedy::kChangeUserOrDirectory));
 }
 
 TEST_F(LinuxFiles, LockConflictReportsHolderPid) {

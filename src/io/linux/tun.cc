@@ -1,5 +1,7 @@
 #include "io/linux/tun.h"
 
+#include <ginnel/remedy.h>
+
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
@@ -38,9 +40,7 @@ Error open_error(int error_number) {
   Error error = system_error(error_number, Errc::kNoTun, std::string("open ") + kDevice);
   const bool missing = error_number == ENOENT || error_number == ENODEV || error_number == ENXIO;
   if (missing) {
-    error.hint =
-        "run modprobe tun; in a container, add --device /dev/net/tun and CAP_NET_ADMIN. Messaging "
-        "works without TUN (tun.enable = \"no\")";
+    error.set_remedy(Remedy::kProvideTunDevice);
   }
   if (error.code == Errc::kPermission) error.hint = "run as root, or make the device readable";
   return error;

@@ -1,5 +1,7 @@
 #include "io/udp_socket.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 #include <cerrno>
 
@@ -16,7 +18,7 @@ Error udp_bind_error(int error_number, const Endpoint& local) {
     return {Errc::kPortBusy,
             operation + ": port " + std::to_string(local.port) + " is in use" +
                 (owner ? " by " + *owner : std::string()),
-            "ginnel config set node.listen PORT, or stop that program"};
+            Remedy::kChangeListenPort};
   }
   if (error_number == EADDRNOTAVAIL) {
     return {Errc::kConfigValue, operation + ": address is not assigned to any local interface",

@@ -1,5 +1,7 @@
 #include "node/acl/acl_enforcer.h"
 
+#include <ginnel/remedy.h>
+
 #include "base/printable.h"
 #include "node/common/reserved_channels.h"
 #include "proto/records/registry.h"
@@ -35,8 +37,8 @@ void AclEnforcer::handle_renamed(const std::string& old_name) {
   if (std::ranges::none_of(local_rules_, uses_old_name)) return;
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDenied)),
               "this node was renamed to " + self_.name +
-                  ", but [[allow]] in ginnel.toml still refers to " + old_name +
-                  "; update those rules, then run `ginnel config reload`");
+                  ", but [[allow]] in ginnel.toml still refers to " + old_name,
+              Remedy::kUpdateLocalRules);
 }
 
 // --- Principals
@@ -184,7 +186,7 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
   record_denial(attempt);
   if (to == self_.id) ++inbound_denials_;
   return Error{Errc::kDenied, rules.explain(*set, attempt.from, attempt.to, attempt.service),
-               "ginnel policy show"};
+               Remedy::kShowPolicy};
 }
 
 bool AclEnforcer::allows_to(Instant now, const Id& member, const Id& destination,

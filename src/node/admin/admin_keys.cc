@@ -1,5 +1,7 @@
 #include "node/admin/admin_keys.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 
 using records::RecordPtr;
@@ -70,7 +72,7 @@ Result<records::Key, Error> AdminKeys::resolve(std::string_view text) const {
   return Fail(Error{Errc::kUnknownPeer,
                     (matches.empty() ? "no admin key is named " : "several admin keys are named ") +
                         std::string(text),
-                    "use a fingerprint from `ginnel admin ls`"});
+                    Remedy::kUseKeyFingerprint});
 }
 
 Result<RootRequest, Error> AdminKeys::new_request() const {
@@ -91,9 +93,10 @@ Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& ad
     return Fail(
         Error{Errc::kUsage, "an ephemeral node cannot hold an admin key", "use a permanent node"});
   if (authority_.tenure_of(self_.provenance).end != 0)
-    return Fail(Error{
-        Errc::kUsage, "an admin key would outlast this node's end date",
-        "on a node with an admin key, run `ginnel nodes set " + self_.name + " --until never`"});
+    return Fail(Error{Errc::kUsage,
+                      "an admin key would outlast this node's end date",
+                      Remedy::kRemoveOwnEndDate,
+                      {self_.name}});
   const auto active = std::ranges::count_if(authority_.admins(), [&](const auto& entry) {
     // A key of this node is about to be rotated out.
     return !entry.second.removal &&
@@ -101,7 +104,7 @@ Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& ad
   });
   if (std::cmp_greater_equal(active, records::kAdminsMax))
     return Fail(
-        Error{Errc::kUsage, "a network has at most 16 admin keys", "ginnel admin remove NAME"});
+        Error{Errc::kUsage, "a network has at most 16 admin keys", Remedy::kRemoveAnyAdminKey});
   auto out = new_request();
   if (out)
     out->appointment = {admin, name, self_.id, records::parse_certificate(self_.chain)->settings()};
@@ -115,12 +118,12 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
   if (authority_.scope_of(self_.id) != records::Audience::kHistory)
     return Fail(Error{Errc::kDenied,
                       "cannot remove an admin key: this node does not have its records",
-                      "run this on a hub, or run `ginnel admin add` here first"});
+                      Remedy::kUseHubOrAddAdminKey});
   if (options.keep_all && !records_.is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot keep all records of an admin key: no other node has confirmed that "
                       "this one has them all",
-                      "ginnel hubs; or name them with --last-good"});
+                      Remedy::kWaitOrNameLastGood});
 
   std::vector<RecordPtr> all;  // ordered by hash
   for (const auto& [hash, entry] : authority_.set().entries()) {
@@ -133,8 +136,7 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
       const auto found = std::ranges::lower_bound(all, id, {}, id_of);
       if (std::ranges::upper_bound(all, id, {}, id_of) - found != 1)
         return Fail(Error{Errc::kUsage, id + " does not identify a record of " + std::string(admin),
-                          "ginnel audit; if several keys have had that name, use a fingerprint "
-                          "from `ginnel admin ls`"});
+                          Remedy::kFindRecord});
       const records::Hash& hash = (*found)->hash;
       kept.insert(hash);
       if (ids == &options.last_good) kept.merge(records::chain_of(authority_.set(), hash));
@@ -155,7 +157,7 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     std::erase_if(out.kept, [&](const RecordPtr& record) { return horizon.is_obsolete(*record); });
   if (out.kept.size() > records::kKeptRecordsMax)
     return Fail(Error{Errc::kUsage, "cannot keep more records than one machine would have signed",
-                      "find the fork with `ginnel audit --all`, and use --last-good"});
+                      Remedy::kFindFork});
   return out;
 }
 
@@ -165,7 +167,8 @@ Result<RootRequest, Error> AdminKeys::request_removal(const RemovalPlan& plan,
   if (!out) return out;
   const RecordPtr appointment = authority_.admins().at(plan.admin).appointment;
   if (!appointment)
-    return Fail(Error{Errc::kUnknownPeer, "this node lacks the key's appointment", "ginnel hubs"});
+    return Fail(
+        Error{Errc::kUnknownPeer, "this node lacks the key's appointment", Remedy::kListHubs});
   std::set<records::Hash> kept;
   for (const RecordPtr& record : plan.kept) kept.insert(record->hash);
   out->removal = {plan.admin, {}, authority_.checkpoint_after_removal(plan.admin, kept)};

@@ -1,5 +1,7 @@
 #include "node/admin/admin_signer.h"
 
+#include <ginnel/remedy.h>
+
 #include "proto/records/codec.h"
 #include "proto/records/compaction.h"
 
@@ -12,12 +14,9 @@ constexpr Nanoseconds kVersionLeadMax = 100 * 365 * 24h;
 constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3; }
 
 // A key with a fork cannot be rotated.
-constexpr const char* kForkRemedy =
-    "review `ginnel audit --all`, then run `ginnel admin remove` and `ginnel admin add`";
-
 Error limit_error(bool has_fork) {
   return {Errc::kDenied, "this key has reached its limit of records",
-          has_fork ? kForkRemedy : "ginnel admin add --replace --root-key FILE"};
+          has_fork ? Remedy::kRemoveForkedAdminKey : Remedy::kRotateAdminKey};
 }
 
 }  // namespace
@@ -46,7 +45,7 @@ records::RecordPtr AdminSigner::appointment() const {
              : nullptr;
 }
 
-std::string AdminSigner::holders_hint() const {
+Error AdminSigner::denial(std::string text) const {
   std::string names;
   for (const auto& [key, admin] : authority_.admins()) {
     if (admin.removal) continue;
@@ -55,8 +54,8 @@ std::string AdminSigner::holders_hint() const {
     if (appointed.holder != self_.id && !authority_.is_revoked(appointed.holder))
       names += (names.empty() ? "" : " or ") + (holder ? holder->record.name : appointed.name);
   }
-  return (names.empty() ? "" : "run this on " + names + ", or ") +
-         "create an admin key here with `ginnel admin add --root-key FILE`";
+  if (names.empty()) return {Errc::kDenied, std::move(text), Remedy::kAddAdminKeyWithRoot};
+  return {Errc::kDenied, std::move(text), Remedy::kUseAdminNode, {names}};
 }
 
 Result<void, Error> AdminSigner::check_network(const std::string& action) const {
@@ -64,20 +63,19 @@ Result<void, Error> AdminSigner::check_network(const std::string& action) const 
   return Fail(
       Error{Errc::kSharedSecret,
             "cannot " + action + ": a shared-secret network has no tokens and no administrators",
-            "a node joins with the secret file and `ginnel init`, and has its own [[allow]] rules; "
-            "to remove one, distribute a new secret from `ginnel key new`"});
+            Remedy::kUseSharedSecret});
 }
 
 Result<void, Error> AdminSigner::check(const std::string& action) const {
   const auto deny = [&](const char* reason) {
-    return Fail(Error{Errc::kDenied, "cannot " + action + ": " + reason, holders_hint()});
+    return Fail(denial("cannot " + action + ": " + reason));
   };
   if (auto allowed = check_network(action); !allowed) return allowed;
   if (!own_.admin_key) return deny("this node has no admin key");
   // A peer's own copy can be old, and nobody else would learn of the change.
   if (!config_.hub && !records_.is_synced_with_a_hub())
-    return Fail(
-        Error{Errc::kHubUnreachable, "cannot " + action + ": no hub is reachable", "ginnel hubs"});
+    return Fail(Error{Errc::kHubUnreachable, "cannot " + action + ": no hub is reachable",
+                      Remedy::kListHubs});
   if (!appointment()) return deny("the root key has not appointed this node's admin key");
   const auto& appointed = appointment()->as<records::Appointment>();
   if (!authority_.is_admin(appointed.admin)) return deny("this node's admin key was removed");
@@ -91,7 +89,7 @@ Result<void, Error> AdminSigner::check_level(const records::Body& body) const {
   return Fail(Error{Errc::kVersion,
                     "this change uses a feature of network level " + std::to_string(required) +
                         ", but the network is at level " + std::to_string(authority_.level()),
-                    "upgrade all nodes, then run `ginnel level --raise`"});
+                    Remedy::kRaiseLevel});
 }
 
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,
@@ -101,7 +99,7 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
                           " has a version that no honest admin key would sign",
-                      "find its key with `ginnel audit`, and remove that key"});
+                      Remedy::kRemoveDishonestAdminKey});
   }
   const bool is_invitation = std::holds_alternative<records::Invitation>(body);
   const std::size_t kept_max =
@@ -151,9 +149,9 @@ void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& 
   kept_estimate_ = chain->length();
   if (!std::exchange(has_fork_, chain->has_fork()) && has_fork_)
     out_.notice(Notice::Level::kWarning, "",
-                std::string("the admin key has records that this node has not signed, so it was "
-                            "copied or this node was restored from a backup; ") +
-                    kForkRemedy);
+                "the admin key has records that this node has not signed, so it was copied or this "
+                "node was restored from a backup",
+                Remedy::kRemoveForkedAdminKey);
 }
 
 // The head is local, so that this chain never comes to include a thief's records.

@@ -48,7 +48,7 @@ class AdminSigner : Component {
   }
 
  private:
-  std::string holders_hint() const;
+  Error denial(std::string text) const;
   records::Key public_key() const { return crypto::derive_public_key(*own_.admin_key); }
   records::RecordPtr last_signed() const;
   void compact_chain(Instant now, const std::vector<records::Lapse>& former);

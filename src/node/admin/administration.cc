@@ -1,5 +1,7 @@
 #include "node/admin/administration.h"
 
+#include <ginnel/remedy.h>
+
 #include "base/peer_spec.h"
 
 namespace ginnel::node {
@@ -41,7 +43,7 @@ Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) co
   if (matches.size() == 1 || !std::get<0>(best)) return matches.front().id;
   return Fail(Error{Errc::kUnknownPeer,
                     std::to_string(matches.size()) + " nodes are named " + spec.name,
-                    "use an Id from `ginnel nodes --all`"});
+                    Remedy::kUseNodeId});
 }
 
 Result<records::Member, Error> Administration::find_member(Instant now,
@@ -50,12 +52,12 @@ Result<records::Member, Error> Administration::find_member(Instant now,
   if (!id) return Fail(id.error());
   const auto member = registry_.find(*id);
   if (authority_.is_revoked(*id) || (member && member->verdict > Verdict::kUnconfirmed))
-    return Fail(Error{Errc::kRevoked, std::string(peer) + " is revoked",
-                      "enroll a new node: ginnel invite --name NAME"});
+    return Fail(Error{Errc::kRevoked, std::string(peer) + " is revoked", Remedy::kInviteNewNode});
   if (member) return *member;
   if (find_client(peer)) return Fail(names_->resolve(peer).error());
   return Fail(Error{Errc::kUnknownPeer,
-                    "no hub has reported the enrollment of " + std::string(peer), "ginnel nodes"});
+                    "no hub has reported the enrollment of " + std::string(peer),
+                    Remedy::kListNodes});
 }
 
 bool Administration::is_name_in_use(const std::string& name, const Id& except) const {
@@ -118,7 +120,7 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   }
   if (others.empty() && authority_.hubs().size() > 1)
     return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
-                      "confirm those that are with `ginnel nodes readmit HUB`, and repeat this"});
+                      Remedy::kReadmitHubs});
   if (std::ranges::none_of(others, [&](const Id& id) {
         return authority_.current<records::HubInfo>(id) != nullptr;
       }))
@@ -163,17 +165,18 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
     id = *literal;
   if (!id) return id;
   if (*id == self_.id)
-    return Fail(Error{Errc::kUsage, "a node cannot revoke itself",
-                      "run this on another node with an admin key; see `ginnel admin add --help`"});
+    return Fail(Error{Errc::kUsage, "a node cannot revoke itself", Remedy::kRevokeElsewhere});
   if (options.is_retirement && !id->is_hub())
-    return Fail(Error{Errc::kUsage, std::string(peer) + " is not a hub",
-                      "ginnel revoke --retire " + std::string(peer)});
+    return Fail(Error{
+        Errc::kUsage, std::string(peer) + " is not a hub", Remedy::kRetire, {std::string(peer)}});
   if (auto checked = check_retirement(*id); !checked && options.is_retirement)
     return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
     if (options.is_unlisted && !options.is_retirement)
-      return Fail(Error{Errc::kUsage, "cannot remove " + std::string(peer) + ": it is a hub",
-                        "ginnel revoke --retire " + std::string(peer)});
+      return Fail(Error{Errc::kUsage,
+                        "cannot remove " + std::string(peer) + ": it is a hub",
+                        Remedy::kRetire,
+                        {std::string(peer)}});
     if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
       return Fail(confirmed.error());
   }
@@ -200,11 +203,12 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
   if (trust_.end_of(member->membership.provenance()) <= wall(now))
     return Fail(Error{Errc::kRevoked,
                       "cannot readmit " + member->name + ": its end date has passed",
-                      "ginnel nodes set " + member->name + " --until DATE"});
+                      Remedy::kExtendAccess,
+                      {member->name}});
   if (is_name_in_use(member->name, member->id))
     return Fail(Error{Errc::kNameTaken,
                       "cannot readmit " + std::string(peer) + ": another node has its name",
-                      "ginnel nodes set PEER --name NAME"});
+                      Remedy::kRenameNode});
   if (auto bound = bind_if_required(now, *member); !bound) return Fail(bound.error());
   if (auto done = sign(now, records::Confirmation{{member->membership.provenance().enrollment}});
       !done)
@@ -239,15 +243,14 @@ Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTa
   for (const std::string& key : del) {
     // Ignoring a typo would silently leave the node's privileges in place.
     if (result.erase(key) == 0)
-      return Fail(
-          Error{Errc::kUsage, "the node has no tag " + key, "run `ginnel nodes` to list tags"});
+      return Fail(Error{Errc::kUsage, "the node has no tag " + key, Remedy::kListNodes});
   }
   for (const auto& [key, value] : set) result[key] = value;
   if (!wire::are_valid_tags(wire::to_tags(result)))
     return Fail(Error{
         Errc::kUsage,
         "tag limit exceeded: at most 16 tags and 256 bytes in total, with keys of 1 to 64 bytes",
-        "remove tags with --del KEY"});
+        Remedy::kRemoveNodeTags});
   return sign_change(now, records::Tagging{id, wire::to_tags(set), del});
 }
 

@@ -2,14 +2,16 @@
 // them afterward.
 #include "node/admin/administration.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 namespace {
 
-auto cannot_bind(const records::Member& hub, const std::string& reason, const char* hint) {
+auto cannot_bind(const records::Member& hub, const std::string& reason, auto advice) {
   return Fail(Error{Errc::kConflict,
                     "cannot sign the name and address of the hub " + hub.name + " (" +
                         hub.id.text() + "): " + reason,
-                    hint});
+                    advice});
 }
 
 // Whether a peer may yet appear under this invitation. One that seems to have expired unused counts
@@ -60,7 +62,7 @@ Result<HubBinding, Error> Administration::plan_binding(const records::Member& hu
     if (other.membership.terms().is_ephemeral) continue;
     if (other.name == binding->name || other.membership.grant().ipv4 == binding->claim.ipv4)
       return cannot_bind(hub, other.name + " (" + other.id.text() + ") has one of them too",
-                         "check `ginnel audit`, and revoke the node that is not entitled to it");
+                         Remedy::kRevokeImpostor);
   }
   if (names_->clients().holds(binding->claim.ipv4))
     return cannot_bind(hub, "a WireGuard client has that address", "revoke one of the two");
@@ -70,7 +72,7 @@ Result<HubBinding, Error> Administration::plan_binding(const records::Member& hu
     if (awaits_peer(registry_, *token, clock_.wall))
       return cannot_bind(
           hub, "the token " + records::short_id(token->hash) + " gives one of them to a peer",
-          "revoke the hub, or run `ginnel invite --cancel ID`");
+          Remedy::kRevokeHubOrCancelToken);
   }
   return binding;
 }

@@ -1,5 +1,7 @@
 #include "node/admin/administration.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 namespace {
 
@@ -12,7 +14,7 @@ const char* invitation_problem(const records::Invitation& terms) {
     return "at most 16 tags and 256 bytes in total, with unique keys of 1 to 64 bytes";
   if (!terms.name.empty() &&
       (!wire::is_valid_name(terms.name) || (terms.uses != 1 && !terms.is_ephemeral)))
-    return "--name takes 1 to 63 characters from a-z, 0-9 and -, and requires a single-use token";
+    return "a name takes 1 to 63 characters from a-z, 0-9 and -, and requires a single-use token";
   if (terms.role != Role::kHub) return nullptr;
   if (terms.is_ephemeral) return "a hub cannot be ephemeral";
   return terms.uses == 1 ? nullptr : "each hub needs a token of its own, which fixes its address";
@@ -38,20 +40,19 @@ std::vector<wire::TokenHub> Administration::token_hubs() const {
 
 Result<void, Error> Administration::add_predecessor(Instant now, std::string_view peer,
                                                     records::Invitation& terms) const {
-  const auto fail = [&](const std::string& reason, std::string hint) {
-    return Fail(Error{Errc::kUsage, "cannot replace " + std::string(peer) + ": " + reason,
-                      std::move(hint)});
+  const auto fail = [&](const std::string& reason, auto advice) {
+    return Fail(Error{Errc::kUsage, "cannot replace " + std::string(peer) + ": " + reason, advice});
   };
   if (terms.role == Role::kHub || terms.uses != 1 || terms.is_ephemeral || !terms.name.empty() ||
       !terms.tags.empty())
     return fail("the token is for one permanent peer, which inherits the name and tags",
-                "ginnel invite --help");
+                Remedy::kCheckInviteOptions);
   const auto member = find_member(now, peer);
   if (!member) return Fail(member.error());
   const records::Invitation& former = member->membership.terms();
   if (member->id.is_hub())
     return fail("it is a hub", "restore it from a backup, or retire it and invite a new hub");
-  if (former.is_ephemeral) return fail("it is ephemeral", "ginnel invite --ephemeral");
+  if (former.is_ephemeral) return fail("it is ephemeral", Remedy::kInviteEphemeral);
   terms.name = member->name;
   terms.ipv4 = former.ipv4;
   terms.tags = former.tags;
@@ -67,13 +68,14 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
 }
 
 Result<void, Error> Administration::check_address(Instant now, const InviteOptions& options) const {
-  const auto fail = [&](const std::string& reason, const char* hint) {
-    return Fail(Error{Errc::kUsage, "cannot invite: " + reason, hint});
+  const auto fail = [&](const std::string& reason, auto advice) {
+    return Fail(Error{Errc::kUsage, "cannot invite: " + reason, advice});
   };
   if (!options.ipv4) return {};
   const Address& address = *options.ipv4;
   if (options.uses != 1 || !options.replace.empty())
-    return fail("--address requires a single-use token for a new node", "ginnel invite --help");
+    return fail("a fixed address requires a single-use token for a new node",
+                Remedy::kCheckInviteOptions);
   if (!wire::is_assignable(address, config_.overlay_v4))
     return fail(address.text() + " is not a host address in " + config_.overlay_v4.text(),
                 "choose one in that range that does not end in 0 or 255");
@@ -84,9 +86,8 @@ Result<void, Error> Administration::check_address(Instant now, const InviteOptio
   if (use.state <= AddressUse::kReleased) return {};
   if (use.state == AddressUse::kPromised)
     return fail(address.text() + " is reserved for " + use.holder,
-                "choose another address, or run `ginnel invite --cancel ID`");
-  return fail(address.text() + " belongs to " + use.holder,
-              "choose another address, or use --replace");
+                Remedy::kChangeAddressOrCancelToken);
+  return fail(address.text() + " belongs to " + use.holder, Remedy::kChangeAddressOrReplace);
 }
 
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
@@ -113,7 +114,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   std::ranges::sort(terms.tags);
   if (const char* problem = invitation_problem(terms))
     return Fail(
-        Error{Errc::kUsage, std::string("cannot invite: ") + problem, "ginnel invite --help"});
+        Error{Errc::kUsage, std::string("cannot invite: ") + problem, Remedy::kCheckInviteOptions});
   if (!options.replace.empty()) {
     if (auto added = add_predecessor(now, options.replace, terms); !added)
       return Fail(added.error());
@@ -124,19 +125,19 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   if (records::end_of(terms.tenure) <= wall(now))
     return Fail(Error{Errc::kUsage,
                       "cannot replace " + options.replace + ": its end date has passed",
-                      "add --until DATE"});
+                      Remedy::kSetEndDate});
   if (terms.tenure.end != 0)
     token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
   // A thief who has a hub and its token can sign both the enrollment and the lease, so only the
   // invitation can fix the name.
   if (terms.role == Role::kHub && terms.name.empty())
     return Fail(Error{Errc::kUsage, "cannot invite: a token for a hub must fix the hub's name",
-                      "ginnel invite --hub --name NAME"});
+                      Remedy::kInviteHub});
   // A hub that has just joined learns even its own standing from the others.
   if (token.hubs.empty() && authority_.hubs().empty())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot invite: no other hub has sent the network's records yet",
-                      "ginnel hubs"});
+                      Remedy::kListHubs});
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
@@ -146,7 +147,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
     if (!terms.ipv4)
       return Fail(Error{Errc::kAddressInUse,
                         "cannot invite: no free address in " + config_.overlay_v4.text(),
-                        "run `ginnel revoke NAME` to release an unused one"});
+                        Remedy::kReleaseAddress});
   }
   // Hubs reject a replacement token that is older than the last change of owner or end date.
   const records::RecordPtr inherited =
@@ -169,8 +170,8 @@ Result<void, Error> Administration::cancel_invite(Instant now, std::string_view 
     return records::short_id(record->hash);
   });
   if (found == invitations.end())
-    return Fail(Error{Errc::kTokenInvalid, "no such token: " + std::string(id),
-                      "run `ginnel invite --list` to list tokens"});
+    return Fail(
+        Error{Errc::kTokenInvalid, "no such token: " + std::string(id), Remedy::kListTokens});
   const auto is_enrolled = [&](const auto& hub) { return hub.second.invitation == *found; };
   if (revoke_nodes && std::ranges::any_of(authority_.hubs(), is_enrolled))
     return Fail(Error{Errc::kUsage, "the token has enrolled a hub, on which other nodes may depend",

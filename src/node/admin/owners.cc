@@ -1,4 +1,6 @@
 #include "base/rfc3339.h"
+
+#include <ginnel/remedy.h>
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -28,24 +30,25 @@ std::set<records::Key> admin_keys_owned_by(const std::string& owner,
 
 Result<records::Ownership, Error> Administration::plan_ownership(
     Instant now, const Id& id, const TenureOptions& options) const {
-  const auto fail = [](std::string text, const char* hint) {
-    return Fail(Error{Errc::kUsage, std::move(text), hint});
+  const auto fail = [](std::string text, auto advice) {
+    return Fail(Error{Errc::kUsage, std::move(text), advice});
   };
   const std::string owner = options.owner.value_or("");
   const std::uint64_t end = options.end.value_or(0);
   if (id.is_hub() && !options.empty())
     return fail("a hub has no owner or end date, because other nodes depend on it",
-                "remove it with `ginnel revoke --retire` when the time comes");
+                Remedy::kRetireLater);
   if (!owner.empty() && !wire::is_valid_owner(owner))
     return fail("\"" + owner + "\" is not a valid owner",
                 "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");
-  if (end > records::kSecondsMax) return fail("the end date is too far ahead", "--until never");
+  if (end > records::kSecondsMax)
+    return fail("the end date is too far ahead", Remedy::kRemoveEndDate);
   if (end != 0 && records::to_wall(end) <= wall(now))
     return fail("the end date " + rfc3339(records::to_wall(end)) + " has passed",
-                "to end access now, use `ginnel revoke`");
+                Remedy::kRevokeNow);
   if (end != 0 && authority_.admin_key_of(id))
     return fail("the node holds an admin key, which would outlast the end date",
-                "first remove that key with `ginnel admin remove`");
+                Remedy::kRemoveNodesAdminKey);
   records::Ownership out{id, std::nullopt, options.end};
   if (options.owner) out.owner = authority_.current_owner(owner);
   return out;
@@ -89,7 +92,7 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   if (!last)
     return Fail(Error{Errc::kUnknownPeer,
                       "no token, node or WireGuard client has the owner " + owner,
-                      "`ginnel nodes` and `ginnel invite --list` show the owners"});
+                      Remedy::kListOwners});
   if (authority_.tenure_of(self_.provenance).owner.name == owner)
     return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
                       "run this on another node with an admin key, or change this node's owner"});
@@ -119,9 +122,10 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   for (const auto& [key, admin] : authority_.admins()) {
     if (admin.removal || !keys.contains(key)) continue;
     const std::string name = admin.appointment->as<records::Appointment>().name;
-    return Fail(Error{Errc::kConflict, owner + " still has the admin key " + name,
-                      "review `ginnel audit --admin " + name + "`, run `ginnel admin remove " +
-                          name + "`, and repeat this command"});
+    return Fail(Error{Errc::kConflict,
+                      owner + " still has the admin key " + name,
+                      Remedy::kRemoveOwnersAdminKey,
+                      {name}});
   }
   return {};
 }

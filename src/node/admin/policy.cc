@@ -1,5 +1,7 @@
 #include "node/admin/administration.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 
 // A name that was reserved may have been given away by a stale or stolen hub, so its holder is
@@ -45,16 +47,16 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
                                                 std::chrono::seconds confirm_timeout) {
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
   if (const std::string problem = policy.problem(); !problem.empty())
-    return Fail(Error{Errc::kConfigValue, "the policy is invalid: " + problem,
-                      "ginnel policy check --help"});
+    return Fail(
+        Error{Errc::kConfigValue, "the policy is invalid: " + problem, Remedy::kCheckPolicySyntax});
   if (auto allowed = signer_.check_level(policy); !allowed) return allowed;
   if (confirm_timeout < 0s || confirm_timeout.count() > acl::kRollbackSecondsMax)
     return Fail(Error{Errc::kUsage, "the confirmation timeout must be at most 1h",
-                      "ginnel policy apply --help"});
+                      Remedy::kCheckPolicyOptions});
   if (rules_.denies_all() && confirm_timeout > 0s)
     return Fail(Error{Errc::kUsage,
                       "the previous policy was lost or is unreadable, so there can be no rollback",
-                      "ginnel policy apply FILE --confirm"});
+                      Remedy::kApplyConfirmedPolicy});
   for (const records::Naming& approval : plan_approvals(policy)) {
     if (auto done = sign(now, approval); !done) return done;
   }
@@ -79,18 +81,18 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
     return Fail(Error{Errc::kUsage,
                       rules_.was_rolled_back() ? "too late to confirm: the policy was rolled back"
                                                : "no policy is pending confirmation",
-                      "ginnel policy apply FILE"});
+                      Remedy::kApplyPolicy});
   }
   // Another admin's change may have replaced the one that the caller has tried out.
   const std::string pending = records::short_id(rules_.latest()->hash);
   const bool is_own =
       rules_.latest()->signer == signer_.appointment()->as<records::Appointment>().admin;
   if (id.empty() ? !is_own : id != pending) {
-    return Fail(Error{
-        Errc::kConflict,
-        id.empty() ? "the pending policy was applied with another admin key"
-                   : "the pending policy is not " + std::string(id),
-        "review it with `ginnel policy show`, then run `ginnel policy confirm " + pending + "`"});
+    return Fail(Error{Errc::kConflict,
+                      id.empty() ? "the pending policy was applied with another admin key"
+                                 : "the pending policy is not " + std::string(id),
+                      Remedy::kConfirmPolicy,
+                      {pending}});
   }
   return sign_policy(now, rules_.policy(), records::Policy::Origin::kConfirm, 0s);
 }
@@ -100,13 +102,13 @@ Result<void, Error> Administration::rollback_policy(Instant now, std::string_vie
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
   if (id.empty() && rules_.denies_all())
     return Fail(Error{Errc::kUsage, "this node lacks records, so it cannot tell what to undo",
-                      "run `ginnel policy rollback ID`; see `ginnel audit`"});
+                      Remedy::kRollBackById});
   // A late call must not undo two changes. A restart ends the trial only on this node.
   if (id.empty() && rules_.was_rolled_back()) {
     const std::uint32_t seconds = rules_.latest()->as<records::PendingPolicy>().rollback_seconds;
     if (seconds == 0 || records::to_wall(rules_.latest()->time + seconds) <= wall(now))
       return Fail(Error{Errc::kUsage, "the last change has already been rolled back",
-                        "to go back further, run `ginnel policy rollback ID`; see `ginnel audit`"});
+                        Remedy::kRollBackFurther});
   }
   // Signing the confirmed policy again would endorse it even if a thief had signed it.
   if (id.empty() && (rules_.rollback_at() || rules_.was_rolled_back()))
@@ -121,8 +123,8 @@ Result<void, Error> Administration::rollback_policy(Instant now, std::string_vie
     return sign_policy(now, target->as<records::Policy>(), records::Policy::Origin::kRollback,
                        confirm_timeout);
   if (!id.empty())
-    return Fail(
-        Error{Errc::kUsage, "no confirmed policy has the id " + std::string(id), "ginnel audit"});
+    return Fail(Error{Errc::kUsage, "no confirmed policy has the id " + std::string(id),
+                      Remedy::kShowAuditLog});
   return Fail(Error{Errc::kUsage, "there is no earlier policy",
                     "to allow all traffic, apply a file with allow = \"all\""});
 }

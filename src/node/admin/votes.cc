@@ -1,5 +1,7 @@
 #include "node/admin/administration.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 
 Result<raft::ConfChangeRequest, Error> Administration::set_vote(Instant now,
@@ -28,7 +30,7 @@ Result<void, Error> Administration::recover_election(Instant now, std::string_vi
     if (online.size() != 1)
       return Fail(Error{Errc::kUsage,
                         "cannot recover: name the hub that is to become the only voter",
-                        "ginnel hub recover HUB --yes"});
+                        Remedy::kNameHubToRecover});
     id = online.front();
   }
   if (!id) return Fail(id.error());

@@ -1,13 +1,13 @@
 #include "base/peer_spec.h"
+
+#include <ginnel/remedy.h>
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
 namespace {
 
-constexpr const char* kSeePeers = "run `ginnel peers` to see names and addresses in use";
-
-auto client_error(Errc code, const std::string& name, const char* reason, const char* hint) {
-  return Fail(Error{code, "WireGuard client " + name + " cannot be added: " + reason, hint});
+auto client_error(Errc code, const std::string& name, const char* reason, auto advice) {
+  return Fail(Error{code, "WireGuard client " + name + " cannot be added: " + reason, advice});
 }
 
 }  // namespace
@@ -42,8 +42,8 @@ Result<void, Error> Administration::sign_for_client(Instant now, const Id& id, r
 // Checks the key and the gateway against the nodes, and against all clients but `except`.
 Result<void, Error> Administration::check_binding(const WgClientOptions& client,
                                                   const Id& except) const {
-  const auto reject = [&](Errc code, const char* reason, const char* hint) {
-    return client_error(code, client.name, reason, hint);
+  const auto reject = [&](Errc code, const char* reason, auto advice) {
+    return client_error(code, client.name, reason, advice);
   };
   // The multiplier is irrelevant, because a weak key yields zero with any.
   if (!crypto::x25519(crypto::SessionSecret(client.key.bytes()), client.key))
@@ -58,8 +58,9 @@ Result<void, Error> Administration::check_binding(const WgClientOptions& client,
     const auto& first = other.record->as<records::WgClient>();
     if ((other.key == client.key && other.gateway == client.gateway) ||
         (first.key == client.key && first.gateway == client.gateway)) {
-      return other.is_revoked ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
-                              : reject(Errc::kExists, "key already in use", kSeePeers);
+      return other.is_revoked
+                 ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
+                 : reject(Errc::kExists, "key already in use", Remedy::kListNamesInUse);
     }
     if (other.gateway == client.gateway && !other.is_revoked) ++served;
   }
@@ -75,8 +76,8 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
   if (is_name_in_use(options.name, Id()))
     return client_error(Errc::kNameTaken, options.name, "name already in use",
                         find_client(options.name) && !authority_.uses_shared_secret()
-                            ? "to give that client a new key or gateway, add --replace"
-                            : kSeePeers);
+                            ? Remedy::kReplaceWgClient
+                            : Remedy::kListNamesInUse);
   if (!wire::are_valid_tags(options.tags))
     return client_error(Errc::kUsage, options.name, "too many tags",
                         "use at most 16 tags and 256 bytes");
@@ -105,15 +106,15 @@ Result<records::WgClientState, Error> Administration::rebind_wg_client(
   const auto client = find_client(options.name);
   if (!client)
     return Fail(Error{Errc::kUnknownPeer, "no WireGuard client is named " + options.name,
-                      "run `ginnel nodes` to list clients"});
+                      Remedy::kListNodes});
   if (!options.tags.empty() || !options.tenure.empty())
-    return Fail(Error{Errc::kUsage, "--replace keeps the client's tags, owner and end date",
-                      "change them with `ginnel nodes set`"});
+    return Fail(Error{Errc::kUsage, "a replacement keeps the client's tags, owner and end date",
+                      Remedy::kChangeNodeSettings});
   if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
   const auto done = sign_change(now, records::Rebinding{client->id, options.key, options.gateway});
   if (!done) return Fail(done.error());
   if (auto rebound = find_client(client->id.text())) return *std::move(rebound);
-  return Fail(Error{Errc::kRevoked, "the client was revoked", "add it again without --replace"});
+  return Fail(Error{Errc::kRevoked, "the client was revoked", Remedy::kAddWgClientAgain});
 }
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,

@@ -1,5 +1,7 @@
 #include "node/certificate/certificate_manager.h"
 
+#include <ginnel/remedy.h>
+
 #include "node/identity/bootstrap.h"
 
 namespace ginnel::node {
@@ -179,8 +181,8 @@ std::uint64_t CertificateManager::store_rotation(const crypto::SessionSecret& ke
 // Persists the new key before using it, or a crash would leave no valid key.
 Result<void, Error> CertificateManager::rotate_session_key(Instant now, crypto::SessionSecret key) {
   if (rotation_)
-    return Fail(
-        Error{Errc::kExists, "key rotate: a rotation is already in progress", "ginnel key ls"});
+    return Fail(Error{Errc::kExists, "key rotate: a rotation is already in progress",
+                      Remedy::kListNodeKeys});
   ByteVector chain = sign(now, current(), crypto::derive_public_key(key));
   const std::uint64_t ticket = store_rotation(key, chain);
   rotation_.emplace(Rotation{std::move(key), std::move(chain), ticket});
@@ -205,8 +207,8 @@ void CertificateManager::finish_rotation(Instant now) {
     install(now, std::move(rotation.chain));
   } else {
     store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
-    result.error = Error{Errc::kFile, "key rotate: cannot store the new key",
-                         "ginnel doctor; the old key stays in use while the node runs"};
+    result.error =
+        Error{Errc::kFile, "key rotate: cannot store the new key", Remedy::kCheckDiskForKey};
   }
   handle_trust_changed(now);  // this node may have been renamed during the commit
   emit(std::move(result));

@@ -1,6 +1,8 @@
 // Deregistration with complete nodes.
 #include "node/testing/network.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 namespace {
 
@@ -57,7 +59,8 @@ TEST_F(DeregistrationTest, FailsWithoutHub) {
   const auto result = deregister(*bob);
   ASSERT_TRUE(result && result->error);
   EXPECT_EQ(result->error->code, Errc::kHubUnreachable);
-  EXPECT_EQ(result->error->hint, "on a node with an admin key, run: ginnel revoke bob");
+  EXPECT_EQ(result->error->remedy, Remedy::kAskToRevoke);
+  EXPECT_EQ(result->error->remedy_arguments, std::vector<std::string>{"bob"});
 }
 
 // Revoking a hub also revokes the nodes it enrolled, so it requires an operator.

@@ -1,5 +1,7 @@
 #include "node/certificate/deregistration.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 
 using wire::RejectCode;
@@ -16,7 +18,8 @@ bool Deregistration::request() {
     emit(Deregistered{
         Error{Errc::kDenied,
               "the name " + self_.name + " was not released: only an admin can retire a hub",
-              "on another node with an admin key, run: ginnel revoke --retire " + self_.name}});
+              Remedy::kAskToRetire,
+              {self_.name}}});
     return false;
   }
   retry_.request();
@@ -25,9 +28,11 @@ bool Deregistration::request() {
 
 void Deregistration::handle_timeout(Instant now) {
   if (retry_.take_expired(now)) {
-    return emit(Deregistered{Error{
-        Errc::kHubUnreachable, "the name " + self_.name + " was not released: no hub is reachable",
-        "on a node with an admin key, run: ginnel revoke " + self_.name}});
+    return emit(
+        Deregistered{Error{Errc::kHubUnreachable,
+                           "the name " + self_.name + " was not released: no hub is reachable",
+                           Remedy::kAskToRevoke,
+                           {self_.name}}});
   }
   if (!retry_.take_due(now)) return;
   // It stays out of the local set, or a failed attempt would take effect later.

@@ -211,6 +211,8 @@ struct Notice {
   std::string code;  // E_… or empty
   std::string text;
   bool in_status = false;  // also shown in the status while the condition lasts
+  Remedy remedy{};
+  std::vector<std::string> remedy_arguments = {};
 };
 
 using EventVariant =

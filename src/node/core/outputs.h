@@ -45,15 +45,17 @@ class Outputs {
     if (const auto* changed = std::get_if<PeerChanged>(&event)) forwarding_changed(changed->id);
     (event.is_for_kv() ? kv_events_ : events_).push_back(std::move(event));
   }
-  void notice(Notice::Level level, std::string code, std::string text) {
-    emit(Notice{level, std::move(code), std::move(text)});
+  void notice(Notice::Level level, std::string code, std::string text, Remedy remedy = {},
+              std::vector<std::string> arguments = {}) {
+    emit(Notice{level, std::move(code), std::move(text), false, remedy, std::move(arguments)});
   }
   // For remotely triggered warnings, which could otherwise fill the disk. `next` holds the earliest
   // time of the next warning.
-  void warn_rate_limited(Instant now, Instant& next, std::string code, std::string text) {
+  void warn_rate_limited(Instant now, Instant& next, std::string code, std::string text,
+                         Remedy remedy = {}) {
     if (now < next) return;
     next = now + kNoticeInterval;
-    notice(Notice::Level::kWarning, std::move(code), std::move(text));
+    notice(Notice::Level::kWarning, std::move(code), std::move(text), remedy);
   }
   // Returns the ticket that the driver passes to Node::handle_stored().
   std::uint64_t store(std::string name, ByteVector bytes) {

@@ -1,5 +1,7 @@
 #include "node/gossip/gossip.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "proto/swim/limits.h"
@@ -421,8 +423,7 @@ Result<void, Error> Gossip::change_tags(Instant now, const LocalTags::Tags& set,
     return Fail(Error{Errc::kUsage, "tags: role is set by the certificate", "choose another key"});
   }
   if (!agent_.set_tags(now, changed.all())) {
-    return Fail(Error{Errc::kUsage, "tags: too large or too many",
-                      "shorten them, or remove some with ginnel tags --del"});
+    return Fail(Error{Errc::kUsage, "tags: too large or too many", Remedy::kShortenTags});
   }
   tags_ = std::move(changed);
   return {};

@@ -1,5 +1,7 @@
 #include "node/hub_client/hub_diagnosis.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 namespace {
 
@@ -54,7 +56,7 @@ Error root_cause(const HubSymptoms& symptoms) {
     return {
         Errc::kRevoked,
         "hub " + symptoms.hub + " rejected this node because " + reason.substr(0, reason.find(';')),
-        "ask an admin to extend it: ginnel nodes set NAME --until DATE"};
+        Remedy::kAskToExtendAccess};
   }
   if (cause) {
     Error out = make_hub_error(*cause, symptoms.hub);
@@ -69,8 +71,9 @@ Error root_cause(const HubSymptoms& symptoms) {
 
 Error diagnose_hub(const HubSymptoms& symptoms) {
   Error out = root_cause(symptoms);
-  if (symptoms.is_local_hub) out.hint = adapt_hint_for_hub(out.hint);
-  if (symptoms.no_hub_online && out.code == Errc::kHubUnreachable) out.hint += kHubMovedHint;
+  if (symptoms.is_local_hub) adapt_remedy_for_hub(out);
+  if (symptoms.no_hub_online && out.code == Errc::kHubUnreachable && !symptoms.is_revoked)
+    out.set_remedy(Remedy::kCheckHubOrItsAddress);
   return out;
 }
 

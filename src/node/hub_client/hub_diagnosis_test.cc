@@ -1,5 +1,7 @@
 #include "node/hub_client/hub_diagnosis.h"
 
+#include <ginnel/remedy.h>
+
 #include <gtest/gtest.h>
 
 namespace ginnel::node {
@@ -37,15 +39,15 @@ TEST(HubDiagnosis, UsesHubSpecificHint) {
   const HubSymptoms peer{.rejection = RejectCode::kRevoked};
   HubSymptoms hub = peer;
   hub.is_local_hub = true;
-  EXPECT_NE(diagnose_hub(peer).hint.find("ginnel join --new-identity"), std::string::npos);
-  EXPECT_NE(diagnose_hub(hub).hint.find("ginnel join --hub --new-identity"), std::string::npos);
+  EXPECT_TRUE(diagnose_hub(peer).remedy_arguments.empty());
+  EXPECT_EQ(diagnose_hub(hub).remedy, diagnose_hub(peer).remedy);
+  EXPECT_EQ(diagnose_hub(hub).remedy_arguments, std::vector<std::string>{"hub"});
 }
 
 TEST(HubDiagnosis, SuggestsHubMovedOnlyWithoutOtherHubs) {
-  EXPECT_EQ(diagnose_hub({.hub = "hub-a"}).hint.find("hub moved"), std::string::npos);
-  EXPECT_NE(
-      diagnose_hub({.hub = "hub-a", .no_hub_online = true}).hint.find("ginnel hub moved ADDR"),
-      std::string::npos);
+  EXPECT_EQ(diagnose_hub({.hub = "hub-a"}).remedy, Remedy::kNone);
+  EXPECT_EQ(diagnose_hub({.hub = "hub-a", .no_hub_online = true}).remedy,
+            Remedy::kCheckHubOrItsAddress);
 }
 
 TEST(HubDiagnosisTracker, ReportsEachPersistentErrorOnce) {

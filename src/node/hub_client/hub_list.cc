@@ -3,6 +3,8 @@
 // case the key changed.
 #include <algorithm>
 
+#include <ginnel/remedy.h>
+
 #include "base/timers.h"
 #include "node/hub_client/hub_client.h"
 #include "proto/records/codec.h"
@@ -229,8 +231,7 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
   if (has_all_hubs()) {
-    return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online",
-                      "run `ginnel hubs` to see their addresses"});
+    return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online", Remedy::kListHubs});
   }
   idle_.record_use(now);
   for (std::size_t i = 0; i < configured_.size(); ++i) {

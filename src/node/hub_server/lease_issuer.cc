@@ -130,8 +130,8 @@ LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest&
   if (!changes_terms(request)) return repeat_lease(now, member);
   if (member.not_after <= wall(now)) return enroll_again(now, request);
   return refusal(RejectCode::kNotAllowed,
-                 "a token cannot change a member's address, tags, name, owner or end date; use "
-                 "`ginnel nodes set`");
+                 "a token cannot change a member's address, tags, name, owner or end date; an "
+                 "admin can change them directly");
 }
 
 // Only an admin's record changes the owner or end date of an identity.
@@ -275,7 +275,7 @@ std::optional<Rejection> LeaseIssuer::check_name(Instant now, const std::string&
   }
   if (!needs_bound_token(now, name, id, terms)) return std::nullopt;
   return Rejection{RejectCode::kNameTaken,
-                   "the name is reserved, and needs a token from `ginnel invite --name`"};
+                   "the name is reserved, and needs a token that was created for that name"};
 }
 
 // Returns whether the name needs a suffix, which only an ephemeral node accepts.
@@ -315,7 +315,7 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
     return former->membership.grant().ipv4;
   if (const auto address = allocate_address(now, request.id)) return *address;
   return refusal(RejectCode::kInternal, "no free address in " + config_.overlay_v4.text() +
-                                            "; run `ginnel revoke NAME` to release an unused one");
+                                            "; revoke an unused node to release one");
 }
 
 // The order of the candidates is secret, so that nobody can generate identities until one gets an

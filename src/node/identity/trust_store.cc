@@ -12,9 +12,8 @@ std::optional<Rejection> rejection_for(records::Verdict verdict) {
   switch (verdict) {
     case kValid: return std::nullopt;
     case kUnconfirmed:
-      return Rejection{
-          RejectCode::kUnconfirmed,
-          "no current hub vouches for the node; an admin can run `ginnel nodes readmit`"};
+      return Rejection{RejectCode::kUnconfirmed,
+                       "no current hub vouches for the node; an admin can readmit it"};
     case kAdminRemoved:
       return Rejection{RejectCode::kRevoked,
                        "its invitation was signed by an admin key that was removed"};
@@ -118,17 +117,15 @@ std::optional<Rejection> TrustStore::check_standing(const records::Provenance& f
   if (auto rejection = rejection_for(authority_.check(from))) return rejection;
   if (wall < end_of(from)) return std::nullopt;
   return Rejection{RejectCode::kRevoked,
-                   "its access ended at " + rfc3339(end_of(from)) +
-                       "; an admin can extend it with `ginnel nodes set --until`"};
+                   "its access ended at " + rfc3339(end_of(from)) + "; an admin can extend it"};
 }
 
 // This node may only lack the binding. The code makes the hub respond with a proof.
 std::optional<Rejection> TrustStore::check_standing(const PeerRecord& record, Wall wall) const {
   if (auto rejection = check_standing(record.provenance, wall)) return rejection;
   if (authority_.permits(record.provenance, record.claim())) return std::nullopt;
-  return Rejection{
-      RejectCode::kUnconfirmed,
-      "no admin has signed the hub's name and address; an admin can run `ginnel nodes readmit`"};
+  return Rejection{RejectCode::kUnconfirmed,
+                   "no admin has signed the hub's name and address; an admin can readmit it"};
 }
 
 std::optional<Rejection> TrustStore::check(const PeerRecord& record, Wall wall) const {

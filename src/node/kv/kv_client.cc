@@ -1,5 +1,7 @@
 #include "node/kv/kv_client.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::node {
 namespace {
 
@@ -56,9 +58,8 @@ Result<std::vector<Id>, Error> KvClient::find_hubs(
   if (!chosen && location_->successor) return Fail(kv::to_error(kv::failure(kv::Status::kStopped)));
   const kv::StoreAddress& store = chosen ? *chosen : location_->current;
   if (store.hub && authority_.is_revoked(*store.hub))
-    return Fail(
-        Error{Errc::kUnavailable, "the hub of the key-value store was revoked",
-              "ginnel kv restore BACKUP --to HUB --force, or --empty if there is no backup"});
+    return Fail(Error{Errc::kUnavailable, "the hub of the key-value store was revoked",
+                      Remedy::kRestoreStoreElsewhere});
   std::vector<Id> out;
   for (const auto& [hub, membership] : authority_.hubs()) {
     const Session* session = find(hub);
@@ -226,7 +227,7 @@ void KvClient::handle_response(Instant now, Pending& pending, kv::Response respo
     complete(pending, Fail(kv::to_error(response)));
   } else if (status == Status::kStaleId) {
     Error error = kv::outcome_unknown_error("the store has moved, or has discarded its result");
-    error.hint = "read the key to find out";
+    error.set_hint("read the key to find out");
     complete(pending, Fail(std::move(error)));
   } else if (status == Status::kDenied || status == Status::kFull) {
     fail(pending, kv::to_error(response));

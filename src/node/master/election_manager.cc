@@ -1,5 +1,7 @@
 #include "node/master/election_manager.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/timers.h"
@@ -128,7 +130,7 @@ Result<Id, Error> ElectionManager::current_master() const {
   if (own_.uses_shared_secret()) {
     return Fail(Error{Errc::kSharedSecret, "a shared-secret network has no Master", ""});
   }
-  return Fail(Error{Errc::kNoQuorum, "there is currently no Master", "ginnel master"});
+  return Fail(Error{Errc::kNoQuorum, "there is currently no Master", Remedy::kShowMaster});
 }
 
 std::optional<raft::Term> ElectionManager::master_term(Instant now) const {
@@ -145,9 +147,14 @@ bool ElectionManager::is_outage(Instant now) const {
   return master_lost_at_ && now - *master_lost_at_ >= kOutageDelay;
 }
 
+Error external_election_error() {
+  return {Errc::kUsage, "the Master is elected through etcd (hub.etcd), so there are no voters",
+          Remedy::kShowMaster};
+}
+
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   if (own_.uses_shared_secret() || is_revoked() || !is_outage(now)) return std::nullopt;
-  if (external_error_) return MasterOutage{"etcd", external_error_->text, external_error_->hint};
+  if (external_error_) return MasterOutage{"etcd", *external_error_};
   std::pair<std::string, raft::Outage> report{"this node", outage_};
   for (const auto& [id, outage] : hubs_) {
     const Peer* hub = directory_.find(id);
@@ -155,13 +162,10 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
       report = {hub->record.name, outage};
   }
   if (uses_etcd() || report.second == raft::Outage::kExternal)
-    return MasterOutage{"etcd", "no hub holds the lease in etcd",
-                        "check hub.etcd and `ginnel status` on the hubs"};
+    return MasterOutage{"etcd",
+                        {Errc::kNoQuorum, "no hub holds the lease in etcd", Remedy::kCheckEtcd}};
   const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
-  return MasterOutage{
-      cause, report.first + " " + text,
-      "repair the voters that `ginnel master` lists; if a majority or its state is "
-      "permanently lost, run `ginnel hub recover --yes` on a node with an admin key"};
+  return MasterOutage{cause, {Errc::kNoQuorum, report.first + " " + text, Remedy::kRepairVoters}};
 }
 
 // --- Messages

@@ -23,14 +23,10 @@ struct MasterInfo {
 
 struct MasterOutage {
   std::string cause;  // a metric label
-  std::string text;
-  std::string hint;
+  Error error;
 };
 
-inline Error external_election_error() {
-  return {Errc::kUsage, "the Master is elected through etcd (hub.etcd), so there are no voters",
-          "ginnel master shows the current Master"};
-}
+Error external_election_error();
 
 class ElectionManager : Component {
  public:

@@ -1,5 +1,7 @@
 // ElectionManager: the admin records that steer the election.
 #include "node/master/election_manager.h"
+
+#include <ginnel/remedy.h>
 #include "proto/records/registry.h"
 
 namespace ginnel::node {
@@ -20,13 +22,12 @@ Error recovery_error(raft::Raft::RecoveryError error, bool has_slot) {
   if (error == kExhausted) return {Errc::kUsage, "too many recoveries", "create a new network"};
   if (error == kHasQuorum)
     return {Errc::kUsage, "cannot recover: a healthy majority of the voters is reachable",
-            "to remove a voter, use `ginnel hub demote` or `ginnel revoke`"};
+            Remedy::kRemoveVoter};
   return {Errc::kUsage,
           has_slot ? "cannot recover: that slot is not available"
                    : "cannot recover: this hub does not know its slot, which keeps its fencing "
                      "tokens distinct from those of other hubs",
-          "recover on another hub, or restore a backup, or pass --slot with this hub's slot (see "
-          "`ginnel master --json` on any node) or an unused one"};
+          Remedy::kRecoverWithSlot};
 }
 
 }  // namespace
@@ -52,8 +53,8 @@ Result<records::Recovery, Error> ElectionManager::plan_recovery(Instant now, con
   const bool is_local = hub == self_.id && config_.hub && raft_;
   const Session* session = find(hub);
   if (!is_local && !(session && session->registration()))
-    return Fail(
-        Error{Errc::kNotAHub, "cannot recover: that is not a hub that is online", "ginnel hubs"});
+    return Fail(Error{Errc::kNotAHub, "cannot recover: that is not a hub that is online",
+                      Remedy::kListHubs});
 
   const auto known = master(now);
   const raft::Configuration config =

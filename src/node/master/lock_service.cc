@@ -1,5 +1,7 @@
 #include "node/master/lock_service.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/timers.h"
@@ -80,7 +82,7 @@ void LockService::run_pending_lists(Instant now) {
       listing.retry_at = std::max(listing.retry_at, progress + kListRetryInterval);
     if (listing.deadline <= now) {
       emit(LocksListed{listing.call, Fail(Error{Errc::kNoQuorum, "no response from the Master",
-                                                "ginnel master"})});
+                                                Remedy::kShowMaster})});
       it = pending_lists_.erase(it);
       continue;
     }

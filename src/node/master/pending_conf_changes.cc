@@ -1,6 +1,8 @@
 // ElectionManager: operator membership changes.
 #include "node/master/pending_conf_changes.h"
 
+#include <ginnel/remedy.h>
+
 #include "node/master/election_manager.h"
 #include "proto/raft/voters.h"
 #include "proto/records/codec.h"
@@ -24,14 +26,14 @@ Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant
   const auto master = this->master(now);
   if (uses_etcd()) return Fail(external_election_error());
   if (!master) {
-    return Fail(Error{Errc::kNoQuorum, "no Master is known to this node", "ginnel master"});
+    return Fail(Error{Errc::kNoQuorum, "no Master is known to this node", Remedy::kShowMaster});
   }
   const auto id = names_->resolve(peer);
   if (!id) return Fail(id.error());
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
-    return Fail(Error{Errc::kUsage, peer + " is the last hub that can be Master",
-                      "add another hub first: ginnel invite --hub --name NAME"});
+    return Fail(
+        Error{Errc::kUsage, peer + " is the last hub that can be Master", Remedy::kAddHubFirst});
   }
   return request;
 }
@@ -57,10 +59,8 @@ void ElectionManager::handle_duplicate_identity(Instant now, const Id& id) {
   const Peer* peer = directory_.find(id);
   const std::string name = peer ? peer->record.name : id.text();
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDuplicateIdentity)),
-              name +
-                  " no longer votes because two machines share its identity; stop one of them, "
-                  "then run `ginnel hub promote " +
-                  name + "`");
+              name + " no longer votes because two machines share its identity",
+              Remedy::kStopCloneAndPromote, {name});
   pump(now);
 }
 

@@ -1,5 +1,7 @@
 #include "node/messaging/messaging.h"
 
+#include <ginnel/remedy.h>
+
 #include "node/common/ping_ids.h"
 
 namespace ginnel::node {
@@ -244,7 +246,7 @@ void Messaging::handle_peer_timeout(Session& session) {
   const char* cause = sessions_.is_signaling_only(session)
                           ? " has no direct path, and the hub does not relay traffic"
                           : " did not respond within network.retain";
-  const Error reason{Errc::kUnreachable, name + cause, "ginnel why " + name};
+  const Error reason{Errc::kUnreachable, name + cause, Remedy::kDiagnosePeer, {name}};
   session.messages.peer_timeout.stop();
   streams_.fail_all(session, reason);
   sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut, reason);

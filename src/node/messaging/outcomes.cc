@@ -1,5 +1,7 @@
 // How an outgoing record ends. It is sent again only if no application can have received it.
 #include "base/peer_spec.h"
+
+#include <ginnel/remedy.h>
 #include "base/printable.h"
 #include "node/messaging/message_sender.h"
 #include "proto/wire/signing.h"
@@ -20,10 +22,13 @@ Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
   if (key.kind == KcpStreamKind::kRequests) {
     return {Errc::kNotServed,
             "no program on " + peer + " handles requests on channel " + key.channel,
-            "on that node, run: ginnel reply " + key.channel};
+            Remedy::kHandleRequests,
+            {key.channel}};
   }
-  return {Errc::kNoSubscriber, "no program on " + peer + " is subscribed to channel " + key.channel,
-          "on that node, run: ginnel sub " + key.channel + " --consume"};
+  return {Errc::kNoSubscriber,
+          "no program on " + peer + " is subscribed to channel " + key.channel,
+          Remedy::kSubscribe,
+          {key.channel}};
 }
 
 std::string MessageSender::destination_name(const Record& record) const {
@@ -79,10 +84,11 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
     case Code::kNoSubscriber:
       return handle_rejection(now, *record, no_listener_error(name, record->key()));
     case Code::kDenied:
-      return handle_rejection(
-          now, *record,
-          {Errc::kDenied, "the access rules on " + name + " deny channel/" + record->channel,
-           "ginnel why " + name});
+      return handle_rejection(now, *record,
+                              {Errc::kDenied,
+                               "the access rules on " + name + " deny channel/" + record->channel,
+                               Remedy::kDiagnosePeer,
+                               {name}});
     case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kStopping: return handle_stopping(now, *record);
     case Code::kStarted: record->was_delivered = true; return;
@@ -323,16 +329,19 @@ Error MessageSender::timeout_error(const Record& record) const {
   }
   const Session* session = find(record.peer);
   if (record.peer != self_.id && (!session || !session->has_key_pair)) {
-    return {Errc::kTimeout, name + " did not respond in time",
-            "for details, run: ginnel why " + name};
+    return {Errc::kTimeout, name + " did not respond in time", Remedy::kDiagnoseTimeout, {name}};
   }
   if (session && sessions_.is_signaling_only(*session)) {
-    return {Errc::kTimeout, name + " has no direct path, and the hub does not relay traffic",
-            "for details, run: ginnel why " + name};
+    return {Errc::kTimeout,
+            name + " has no direct path, and the hub does not relay traffic",
+            Remedy::kDiagnoseTimeout,
+            {name}};
   }
   if (record.kind == Kind::kRequest) return {Errc::kTimeout, name + " did not reply in time", ""};
-  return {Errc::kTimeout, "no program on " + name + " consumed the message in time",
-          "on that node, run: ginnel sub " + record.channel + " --consume"};
+  return {Errc::kTimeout,
+          "no program on " + name + " consumed the message in time",
+          Remedy::kSubscribe,
+          {record.channel}};
 }
 
 // --- Reports

@@ -6,6 +6,8 @@
 // STREAM_RESET, which carries the number of bytes that its application has read.
 #include "node/messaging/streams.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "node/messaging/record_table.h"
@@ -41,8 +43,7 @@ Error reset_error(Code code, const std::string& channel) {
     case Code::kRejected: return {Errc::kRefused, "the peer is not accepting more streams", ""};
     case Code::kPeerTimeout: return {Errc::kUnreachable, "the peer abandoned the stream", ""};
     case Code::kDenied:
-      return {Errc::kDenied, "denied by the peer's access rules",
-              "run `ginnel policy show` on the peer"};
+      return {Errc::kDenied, "denied by the peer's access rules", Remedy::kShowPeerPolicy};
     case Code::kStopped: return {Errc::kCancelled, "the peer has closed the stream", ""};
     case Code::kApplication: break;
   }
@@ -199,8 +200,10 @@ void Streams::handle_timeout(Instant now) {
     if (pending.id) send_reset(*pending.id, pending.channel, Code::kApplication);
     const Peer* chosen = pending.search ? directory_.find(*pending.search->choice) : nullptr;
     const std::string name = chosen ? chosen->record.name : pending.peer_text;
-    complete_open(call, Fail(Error{Errc::kTimeout, name + " did not respond in time",
-                                   "for details, run: ginnel why " + name}));
+    complete_open(
+        call,
+        Fail(Error{
+            Errc::kTimeout, name + " did not respond in time", Remedy::kDiagnoseTimeout, {name}}));
   }
 }
 

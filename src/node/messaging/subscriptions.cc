@@ -1,5 +1,7 @@
 #include "node/messaging/subscriptions.h"
 
+#include <ginnel/remedy.h>
+
 #include "proto/wire/proxy_stream.h"
 
 namespace ginnel::node {
@@ -15,13 +17,13 @@ Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 
 
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
-          "ginnel doctor"};
+          Remedy::kDiagnoseHost};
 }
 
 Error clock_conflict_error(const Id& listener) {
   return {Errc::kClock,
           "the certificate of " + listener.text() + " is not valid by this host's clock",
-          "ginnel doctor"};
+          Remedy::kDiagnoseHost};
 }
 
 void Subscriptions::add(const KcpStreamKey& pattern) {

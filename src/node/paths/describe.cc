@@ -71,7 +71,8 @@ std::vector<Attempt> PathManager::attempts(Instant now, const Session& session) 
                    .result = std::string(path::attempt_result_name(attempt.result)),
                    .reason = std::string(path::reason_code(attempt.reason)),
                    .fix = direct ? "" : std::string(path::reason_hint(attempt.reason)),
-                   .at = to_time_point(wall(now) + (attempt.at - now))});
+                   .at = to_time_point(wall(now) + (attempt.at - now)),
+                   .remedy = direct ? Remedy{} : path::reason_remedy(attempt.reason)});
     if (attempt.reason == path::Reason::kRelayOff && !sessions_.is_signaling_only(session))
       out.back().fix.clear();  // another path carries the traffic
     if (direct || attempt.reason != path::Reason::kSymmetricNat) continue;

@@ -373,7 +373,7 @@ std::optional<Notice> RecordService::incompleteness() const {
         Notice::Level::kError, std::string(code_name(Errc::kFile)),
         std::string(
             "the stored access rules or revocations were lost; all traffic is denied until ") +
-            (config_.hub ? "another node or `ginnel policy apply` replaces them"
+            (config_.hub ? "another node or a newly applied policy replaces them"
                          : "a hub replaces them"),
         true};
   }

@@ -1,5 +1,7 @@
 #include "node/session/hello_handler.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 namespace ginnel::node {
@@ -86,12 +88,12 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
   out_.forwarding_changed(session.handle);
   const bool is_peer_newer = hello.version_min > wire::kWireVersion;
   if (session.id && !is_peer_newer) {
-    out_.warn_rate_limited(
-        now, session.next_notice, "",
-        session.id->text() + " is too old for the network level; see `ginnel level`");
+    out_.warn_rate_limited(now, session.next_notice, "",
+                           session.id->text() + " is too old for the network level",
+                           Remedy::kShowLevel);
   }
   reject(session, {RejectCode::kVersion,
-                   is_peer_newer ? "it runs a release of ginnel that is too old for this node"
+                   is_peer_newer ? "it runs a release of Ginnel that is too old for this node"
                                  : too_old_text(records_.level())});
 }
 

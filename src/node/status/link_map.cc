@@ -1,5 +1,7 @@
 #include "node/status/link_map.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "proto/wire/signing.h"
@@ -20,7 +22,7 @@ Result<Id, Error> LinkMap::request() {
     return *hub->id;
   }
   return Fail(Error{Errc::kHubUnreachable, "cannot fetch the link map: no hub is reachable",
-                    "run `ginnel hubs` for details"});
+                    Remedy::kListHubs});
 }
 
 void LinkMap::handle_request(Instant now, Session& session) {

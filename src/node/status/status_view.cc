@@ -87,6 +87,7 @@ std::vector<Attempt> StatusView::path_attempts(Instant now, const Id& id) const 
     attempt.result = path::attempt_result_name(path::AttemptResult::kNoResponse);
     attempt.reason = path::reason_code(path::Reason::kPeerSilent);
     attempt.fix = path::reason_hint(path::Reason::kPeerSilent);
+    attempt.remedy = path::reason_remedy(path::Reason::kPeerSilent);
   }
   for (const HubStatus& hub : hub_client_.statuses()) {
     if (!hub.diagnosis) continue;
@@ -97,7 +98,9 @@ std::vector<Attempt> StatusView::path_attempts(Instant now, const Id& id) const 
          .result = std::string(path::attempt_result_name(path::AttemptResult::kNoResponse)),
          .reason = std::string(code_name(hub.diagnosis->code)),
          .fix = hub.diagnosis->hint,
-         .at = to_time_point(wall(now))});
+         .at = to_time_point(wall(now)),
+         .remedy = hub.diagnosis->remedy,
+         .remedy_arguments = hub.diagnosis->remedy_arguments});
   }
   return out;
 }

@@ -16,6 +16,7 @@ void set_outcome(Attempt& attempt, path::AttemptResult result, path::Reason reas
   attempt.result = path::attempt_result_name(result);
   attempt.reason = path::reason_code(reason);
   attempt.fix = path::reason_hint(reason);
+  attempt.remedy = path::reason_remedy(reason);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "node/wg_clients/wg_client_manager.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "base/peer_spec.h"
@@ -21,7 +23,7 @@ WgClientConfig to_tunnel_config(const WgClientList::Client& client) {
 
 Error add_client_error(Errc code, const WgClientConfig& client, const std::string& reason) {
   return {code, "WireGuard client " + client.name + " cannot be added: " + reason,
-          "run `ginnel peers` to see names and addresses in use"};
+          Remedy::kListNamesInUse};
 }
 
 wireguard::PeerConfig make_client_peer_config(WgClientConfig& client) {

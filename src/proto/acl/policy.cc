@@ -51,9 +51,8 @@ const Principal* find_unapproved(const Rules& rules, const Principal& from, cons
 }  // namespace
 
 std::string unapproved_name_text(const Principal& node) {
-  return "no admin has approved the name " + node.name +
-         " for the node that has it; if you recognize that node, run `ginnel nodes set " +
-         node.id.text() + " --name " + node.name + "`";
+  return "no admin has approved the name " + node.name + " for the node that has it, " +
+         node.id.text();
 }
 
 std::optional<std::size_t> find_allowing_rule(const Rules& rules, const Principal& from,

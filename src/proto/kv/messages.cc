@@ -1,5 +1,7 @@
 #include "proto/kv/messages.h"
 
+#include <ginnel/remedy.h>
+
 #include <charconv>
 
 #include "base/printable.h"
@@ -90,26 +92,25 @@ Error to_error(const Response& response) {
               "read it again, and retry"};
     case Status::kFenced:
       return {Errc::kFenced, "the key was written with a newer fencing token",
-              "acquire the lock again; if that does not help, see `ginnel kv put --reset-fence`"};
-    case Status::kNotFound: return {Errc::kUnknownKey, "no such key", "ginnel kv ls"};
+              Remedy::kReacquireLock};
+    case Status::kNotFound: return {Errc::kUnknownKey, "no such key", Remedy::kListKeys};
     case Status::kReusedId:
       return {Errc::kUsage, "the request id was already used for a different write",
               "repeat that write exactly, or use a new id"};
-    case Status::kDenied: return {Errc::kDenied, detail, "ginnel policy show"};
+    case Status::kDenied: return {Errc::kDenied, detail, Remedy::kShowPolicy};
     case Status::kFull:
       return {Errc::kLimit, "the key-value store is full: " + detail,
               "on SQLite, delete keys or free disk space; with etcd, compact and defragment it, "
               "then disarm its alarm"};
     case Status::kMissing:
       return {Errc::kUnavailable, "the key-value store is missing from its hub or etcd cluster",
-              "after a restore or data loss, run `ginnel kv restore BACKUP`; with etcd, first "
-              "check hub.etcd"};
+              Remedy::kRestoreStore};
     case Status::kStopped:
       return {Errc::kUnavailable, "the key-value store was stopped for a move or restore",
-              "if that was interrupted, run `ginnel kv move` or `ginnel kv restore` again"};
+              Remedy::kResumeStoreMove};
     default:
       return {Errc::kUnavailable, "the key-value store is unavailable: " + detail,
-              "check the hubs with `ginnel hubs`, and etcd if they use it"};
+              Remedy::kCheckStore};
   }
 }
 

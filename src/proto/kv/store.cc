@@ -285,7 +285,7 @@ std::optional<Response> Store::check_id(const Write& write, const Snapshot& seen
   if (since <= current) return std::nullopt;
   return failure(Status::kUnavailable,
                  "it is older than a revision that this node has seen; if it was rolled back, "
-                 "start a new generation with `ginnel kv move`");
+                 "start a new generation by moving the store");
 }
 
 Store::Outcome Store::replay(const Write& write, const Entry& row) const {

@@ -590,7 +590,8 @@ TEST(PathAgent, AttemptsReportResultsAndReasons) {
   for (std::size_t i = 0; i < 2; ++i) {
     EXPECT_EQ(attempts[i].reason, Reason::kSymmetricBoth);
     EXPECT_NE(attempts[i].local.port, 0);
-    EXPECT_FALSE(reason_hint(attempts[i].reason).empty());
+    EXPECT_FALSE(reason_hint(attempts[i].reason).empty() &&
+                 reason_remedy(attempts[i].reason) == Remedy{});
   }
 }
 

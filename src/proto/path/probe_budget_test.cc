@@ -53,7 +53,7 @@ TEST(Reason, AllHaveCodeAndText) {
     EXPECT_FALSE(reason_text(reason).empty());
     const bool is_fine =
         reason == Reason::kOk || reason == Reason::kTcpNotNeeded || reason == Reason::kTcpNoBetter;
-    EXPECT_EQ(reason_hint(reason).empty(), is_fine);
+    EXPECT_EQ(reason_hint(reason).empty() && reason_remedy(reason) == Remedy{}, is_fine);
   }
   EXPECT_EQ(reason_code(Reason::kNoPath), "R_NO_PATH");
 }

@@ -1,5 +1,7 @@
 // Path diagnoses shown by `status` and `why`. The codes are a stable interface for scripts.
 #pragma once
+#include <ginnel/error.h>
+
 #include <cstdint>
 #include <string_view>
 
@@ -41,6 +43,8 @@ enum class Reason : std::uint8_t {
 
 std::string_view reason_code(Reason reason);  // "R_NO_ANSWER"
 std::string_view reason_text(Reason reason);  // no trailing period
-std::string_view reason_hint(Reason reason);  // empty if no action is needed
+// A reason has a hint or a remedy, or neither if no action is needed.
+std::string_view reason_hint(Reason reason);
+Remedy reason_remedy(Reason reason);
 
 }  // namespace ginnel::path

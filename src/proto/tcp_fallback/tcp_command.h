@@ -4,6 +4,7 @@
 #include <ginnel/error.h>
 
 #include "base/core.h"
+#include "base/hub_errors.h"
 #include "proto/path/reason.h"
 
 namespace ginnel::tcp_fallback {
@@ -39,7 +40,10 @@ struct TcpEvent {
 inline void append_dial_failure(path::Reason reason, Error& unreachable) {
   if (reason < path::Reason::kTcpForeign) return;
   unreachable.text += "; " + std::string(path::reason_text(reason));
-  unreachable.hint = std::string(path::reason_hint(reason)) + "; or " + unreachable.hint;
+  // A remedy has no words yet, so the general advice takes its place.
+  const std::string advice =
+      unreachable.hint.empty() ? make_hub_error(Errc::kHubUnreachable, "").hint : unreachable.hint;
+  unreachable.set_hint(std::string(path::reason_hint(reason)) + "; or " + advice);
 }
 
 }  // namespace ginnel::tcp_fallback

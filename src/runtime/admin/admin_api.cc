@@ -1,5 +1,7 @@
 #include "runtime/admin/admin_api.h"
 
+#include <ginnel/remedy.h>
+
 #include "io/clock.h"
 #include "node/kv/kv_service.h"
 #include "runtime/admin/calls.h"
@@ -82,7 +84,7 @@ void AdminApi::publish(const json& body, const Done& done) {
       return std::string();
     return Fail(Error{Errc::kHubUnreachable,
                       "the change is saved here, but no hub has sent the network's history yet",
-                      "ginnel hubs"});
+                      Remedy::kListHubs});
   };
   start({{await_key, make_step(publish_root_records, engine_, body), await_history},
          done,
@@ -186,7 +188,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
   return Response(Fail(Error{
       Errc::kHubUnreachable,
       "no hub has confirmed the change; it is saved here and will be sent when a hub is reachable",
-      "keep this node running, and check `ginnel hubs`"}));
+      Remedy::kWaitForHub}));
 }
 
 Response AdminApi::run_step(const Job& job) {

@@ -1,8 +1,11 @@
 // The calls that sign with the admin key.
 #include "base/rfc3339.h"
+
+#include <ginnel/remedy.h>
 #include "io/clock.h"
 #include "proto/kv/messages.h"
 #include "runtime/admin/calls.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::admin {
@@ -48,14 +51,15 @@ std::vector<std::string> admin_keys_of(const node::Node& node, const Id& holder)
 // What the new node will not get, or will take away.
 std::vector<std::string> token_warnings(node::Node& node, const doc::InviteRequest& request) {
   if (!request.name.empty() && !request.ephemeral && node.holder_of(request.name))
-    return {"the name " + request.name + " is in use; to reinstall that node, use --replace"};
+    return {doc::with_command_hint("the name " + request.name + " is in use",
+                                   Remedy::kInviteReplacement)};
   if (request.replace.empty()) return {};
   const Id replaced = node.admin().resolve(io::now(), request.replace).value_or(Id());
   std::vector<std::string> out;
   for (const auto& [name, client] : node.clients().all()) {
     if (client.gateway == replaced)
-      out.push_back("after the replacement, the WireGuard client " + name +
-                    " needs `ginnel wg export " + name + " --replace --via NODE`");
+      out.push_back("after the replacement, the WireGuard client " + name + " needs " +
+                    doc::command_hint(Remedy::kMoveWgClient, {name}));
   }
   for (const std::string& name : admin_keys_of(node, replaced))
     out.push_back("the new node does not get the admin key " + name +
@@ -139,8 +143,10 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
   if (!vote || vote->as<records::Vote>().participates) {
     if (auto done = node.admin().set_vote(now, hub, false); !done) return Fail(done.error());
   }
-  return Fail(Error{Errc::kWouldBlock, "cannot retire " + hub + ": no hub has taken over its vote",
-                    "start another hub, run `ginnel hub demote " + hub + "`, and try again"});
+  return Fail(Error{Errc::kWouldBlock,
+                    "cannot retire " + hub + ": no hub has taken over its vote",
+                    Remedy::kHandOverVote,
+                    {hub}});
 }
 
 // The unconfirmed peers that have a lease from `hub`, separated by commas.
@@ -168,7 +174,7 @@ Result<doc::Revoked, Error> retire_hub(node::Node& node, const doc::RetireReques
       return Fail(
           Error{Errc::kUsage,
                 "retiring " + request.peer + " would admit these unconfirmed nodes: " + stranded,
-                "revoke those that you do not recognize, then add --yes"});
+                Remedy::kRevokeStrangersAndConfirm});
   }
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, request.peer); !done) return Fail(done.error());
@@ -202,7 +208,7 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const std::optional<Address> address = Address::parse(request.address);
   if (!address && !request.address.empty())
     return Fail(Error{Errc::kUsage, "cannot invite: " + request.address + " is not an IP address",
-                      "ginnel invite --help"});
+                      Remedy::kCheckInviteOptions});
   const node::InviteOptions options{
       .role = request.hub ? Role::kHub : Role::kPeer,
       .ttl = std::chrono::duration_cast<std::chrono::seconds>(request.ttl),
@@ -265,12 +271,13 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
     if ((entry.is_revoked || entry.is_orphaned) && clients.contains(entry.id))
       lost_clients.insert(entry.name);
   }
-  return doc::Offboarded{.owner = owner,
-                         .incomplete = done ? "" : done.error().text + "; " + done.error().hint,
-                         .nodes = lost_members(members, registry),
-                         .wg_clients = to_list(lost_clients),
-                         .tokens = to_list(tokens),
-                         .open_tokens = to_list(other_tokens)};
+  return doc::Offboarded{
+      .owner = owner,
+      .incomplete = done ? "" : done.error().text + "; " + doc::command_hint(done.error()),
+      .nodes = lost_members(members, registry),
+      .wg_clients = to_list(lost_clients),
+      .tokens = to_list(tokens),
+      .open_tokens = to_list(other_tokens)};
 }
 
 Result<doc::Revoked, Error> retire(node::Node& node, const doc::RetireRequest& request) {
@@ -327,9 +334,9 @@ Result<doc::StorePlan, Error> plan_store_move(node::Node& node,
   if (!plan) return Fail(plan.error());
   // A restored hub may have missed a move, and would replace the store that is running.
   if (!node.replication().is_up_to_date() && !request.force)
-    return Fail(
-        Error{Errc::kHubUnreachable, "no other node has confirmed where the key-value store is",
-              "wait until one is online or, if the store has not moved since, add --force"});
+    return Fail(Error{Errc::kHubUnreachable,
+                      "no other node has confirmed where the key-value store is",
+                      Remedy::kWaitOrForce});
   return doc::StorePlan{.plan = kv::plan_text(*plan),
                         .from = name_of(node, plan->current),
                         .to = name_of(node, *plan->successor)};

@@ -4,6 +4,8 @@
 // A new admin key is first written to a file of its own. It replaces admin.key once its appointment
 // is stored, so a crash leaves the node with whichever key its records say that it has.
 #include "crypto/base64.h"
+
+#include <ginnel/remedy.h>
 #include "io/clock.h"
 #include "proto/records/codec.h"
 #include "runtime/admin/calls.h"
@@ -44,7 +46,7 @@ Result<NewKey, Error> prepare_new_key(runtime::Engine& engine, const std::string
   if (engine.disk_error()) return Fail(*engine.disk_error());
   if (read_appointed_key(engine))
     return Fail(Error{Errc::kWouldBlock, "the previous admin key is still being installed",
-                      "try again, or run `ginnel doctor`"});
+                      Remedy::kDiagnoseHost});
   auto rng = runtime::kernel_rng();
   if (!rng) return Fail(rng.error());
   // Shared, because a job must be copyable.
@@ -124,7 +126,7 @@ Result<RootChange, Error> read_change(const node::Node& node, const std::string&
     const records::Record& imported = *change->list.back();
     if (current && current->hash != imported.hash && current->version >= imported.version)
       return Fail(Error{Errc::kConflict, "a later removal of this key has replaced this one",
-                        "ginnel audit"});
+                        Remedy::kShowAuditLog});
   }
   return *std::move(change);
 }
@@ -146,8 +148,8 @@ Result<void, Error> check_key_name(node::Node& node, const std::string& name) {
   if (!wire::is_valid_name(name)) return Fail(node::invalid_record_error());
   const auto other = node.admin_keys().resolve(name);
   if (!other || !node.authority().is_admin(*other)) return {};
-  return Fail(Error{Errc::kNameTaken, "another admin key is named " + name,
-                    "choose another name with --name"});
+  return Fail(
+      Error{Errc::kNameTaken, "another admin key is named " + name, Remedy::kChooseKeyName});
 }
 
 // Days may have passed since the request, so its conditions are checked again.
@@ -158,7 +160,7 @@ Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange&
     return Fail(Error{Errc::kConflict, "the new key belongs to " + name_of(node, appointed.holder),
                       "import it on the node that made the request"});
   if (node.authority().admins().contains(appointed.admin))
-    return Fail(Error{Errc::kExists, "this key was already added", "ginnel admin ls"});
+    return Fail(Error{Errc::kExists, "this key was already added", Remedy::kListAdminKeys});
   const auto next =
       SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
   if (!next || next->public_key() != appointed.admin)
@@ -173,7 +175,7 @@ Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange&
   // If the old key was reported stolen meanwhile, a rotation would restore its records.
   if (!node.authority().is_admin(change.removal->admin))
     return Fail(Error{Errc::kConflict, "cannot rotate: the old key was removed meanwhile",
-                      "ginnel admin add --request"});
+                      Remedy::kRequestAdminKey});
   return {};
 }
 
@@ -224,9 +226,8 @@ Result<NewKey, Error> add_key(runtime::Engine& engine,
   const auto& [request, credentials] = call;
   node::Node& node = engine.node();
   if (active_admin_key(engine))
-    return Fail(
-        Error{Errc::kExists, "this node already has an admin key",
-              "replace it with `ginnel admin add --replace`, or run `ginnel admin remove` first"});
+    return Fail(Error{Errc::kExists, "this node already has an admin key",
+                      Remedy::kRotateOrRemoveAdminKey});
   std::string name = request.name;
   if (name.empty()) name = node.self().name;
   if (auto unused = check_key_name(node, name); !unused) return Fail(unused.error());
@@ -238,13 +239,13 @@ Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials
   const auto old = active_admin_key(engine);
   if (!old)
     return Fail(
-        Error{Errc::kDenied, "cannot rotate: this node has no admin key", "ginnel admin add"});
+        Error{Errc::kDenied, "cannot rotate: this node has no admin key", Remedy::kAddAdminKey});
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
   const std::string name = admin_key_row(node, old->public_key()).name;
   if (!node.replication().is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot rotate: no other node has confirmed that this one has all records",
-                      "ginnel hubs"});
+                      Remedy::kListHubs});
 
   node::RemovalOptions options;
   const auto head =
@@ -257,8 +258,8 @@ Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials
     return Fail(Error{Errc::kDenied,
                       "cannot rotate: the key has signed records outside this machine's chain, so "
                       "it was copied or this node was restored from a backup",
-                      "review `ginnel audit --all`, then run `ginnel admin remove " + name +
-                          "` and `ginnel admin add`"});
+                      Remedy::kRemoveCopiedAdminKey,
+                      {name}});
 
   const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
   if (const auto key = old->unlock(passphrase); !key) return Fail(key.error());
@@ -281,7 +282,7 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
     return Fail(
         Error{Errc::kUsage,
               "cannot remove the key: without the records that would be void, no hub would be left",
-              "keep the hubs' invitations with --last-good or --keep; see `ginnel audit`"});
+              Remedy::kKeepHubInvitations});
   doc::KeyRemoval out{
       .kept = plan->kept.size(),
       .lose_access = lost_members(node.registry().members(), {after, node.self().identity_key}),
@@ -306,7 +307,8 @@ Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
                                              const node::RootIntent& intent) {
   const auto request = parse_root_request(decode_base64(message.request));
   if (!request)
-    return Fail(Error{Errc::kVersion, "malformed request from the daemon", "ginnel version"});
+    return Fail(
+        Error{Errc::kVersion, "malformed request from the daemon", Remedy::kCompareVersions});
   const auto list = node::sign_as_root(root, *request, intent, io::wall());
   if (!list) return Fail(list.error());
   return doc::RootMessage{.records = crypto::to_base64(records::encode_records(*list))};

@@ -1,5 +1,7 @@
 // The calls that show and raise the network level.
 #include "io/clock.h"
+
+#include <ginnel/remedy.h>
 #include "runtime/admin/calls.h"
 #include "runtime/status/level_status.h"
 
@@ -12,7 +14,8 @@ Result<doc::NetworkLevel, Error> show_level(node::Node& node) {
   doc::NetworkLevel out{.level = node.authority().level(), .newest = records::kNewestLevel};
   if (!node.has_history()) return out;
   if (!node.sightings().refresh(io::now()))
-    return Fail(Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", "ginnel hubs"});
+    return Fail(
+        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", Remedy::kListHubs});
   std::vector<doc::UnreadyNode> unready;
   for (const records::Member& member : members_with_access(node)) {
     const LevelReadiness readiness = readiness_of(node, member.id);
@@ -44,7 +47,7 @@ Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
     return Fail(
         Error{Errc::kConflict,
               "cannot raise the network level: some nodes are too old or have not been seen",
-              "upgrade and start them, or add --force to exclude them until they are upgraded"});
+              Remedy::kUpgradeOrForce});
   if (auto done = node.admin().raise_level(io::now()); !done) return Fail(done.error());
   out->level = node.authority().level();
   return out;

@@ -1,5 +1,7 @@
 // The lists of nodes, invitations and admin keys.
 #include "base/rfc3339.h"
+
+#include <ginnel/remedy.h>
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/health.h"
@@ -66,7 +68,7 @@ Result<void, Error> check_history(const node::Node& node, const std::string& wha
   if (node.is_hub() || node.has_history()) return {};
   return Fail(Error{Errc::kDenied,
                     "cannot list " + what + ": this node is not a hub and has no admin key",
-                    "run this on a node from `ginnel hubs` or `ginnel admin ls`"});
+                    Remedy::kUseHubOrAdminNode});
 }
 
 doc::Tenure tenure_document(const records::Tenure& tenure) {
@@ -140,7 +142,8 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
 Result<std::vector<doc::NodeRow>, Error> list_nodes(node::Node& node) {
   if (auto allowed = check_history(node, "all nodes"); !allowed) return Fail(allowed.error());
   if (!node.sightings().refresh(io::now()))
-    return Fail(Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", "ginnel hubs"});
+    return Fail(
+        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", Remedy::kListHubs});
   std::map<Id, doc::NodeRow> by_id;
   for (const records::Member& member : node.registry().members()) {
     if (member.verdict == Verdict::kReplaced) continue;

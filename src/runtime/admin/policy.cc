@@ -1,8 +1,11 @@
 // The calls that show, compare and change the policy.
 #include "base/rfc3339.h"
+
+#include <ginnel/remedy.h>
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/policy_file.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/error_document.h"
 
 namespace ginnel::admin {
@@ -80,15 +83,16 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
   for (const records::Naming& approval : planned) handled.insert(approval.id);
   for (const acl::Principal& member : known_principals(node)) {
     if (!member.holds_name && names.contains(member.name) && handled.insert(member.id).second)
-      warnings.push_back(acl::unapproved_name_text(member));
+      warnings.push_back(doc::with_command_hint(acl::unapproved_name_text(member),
+                                                Remedy::kApproveName,
+                                                {member.id.text(), member.name}));
   }
   for (const Id& id : node.pins().ephemeral()) {
     const auto& pin = *node.pins().find(id);
     if (pin.provenance.is_name_bound || !names.contains(pin.name)) continue;
-    warnings.push_back(pin.name +
-                       " is ephemeral and will lose its name when it restarts; use `ginnel invite "
-                       "--ephemeral --name " +
-                       pin.name + "`");
+    warnings.push_back(
+        doc::with_command_hint(pin.name + " is ephemeral and will lose its name when it restarts",
+                               Remedy::kBindEphemeralName, {pin.name}));
   }
 }
 
@@ -123,9 +127,7 @@ Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node,
   for (const std::string& name : node.access().network().policy().names()) strict.erase(name);
   const auto tested = load_tested_policy(node, request, strict);
   if (tested) return policy;
-  return Fail(Error{
-      tested.error().code, tested.error().text,
-      "approve the node's name with `ginnel nodes set NAME --name NAME`, or revoke the node"});
+  return Fail(Error{tested.error().code, tested.error().text, Remedy::kApproveNameOrRevoke});
 }
 
 // A negative value must not be rounded to 0, which disables the rollback.

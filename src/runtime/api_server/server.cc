@@ -1,5 +1,7 @@
 #include "runtime/api_server/server.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
@@ -25,10 +27,10 @@ using Protocol = asio::generic::stream_protocol;
 using boost::system::error_code;
 
 Error socket_error(const std::filesystem::path& path, const error_code& error) {
-  const bool denied = error == boost::system::errc::permission_denied;
-  return {denied ? Errc::kPermission : Errc::kFile,
-          "control socket " + path.string() + ": " + error.message(),
-          denied ? "run as the directory's owner, or with sudo" : "choose another --dir"};
+  const std::string text = "control socket " + path.string() + ": " + error.message();
+  if (error != boost::system::errc::permission_denied)
+    return {Errc::kFile, text, Remedy::kChangeDirectory};
+  return {Errc::kPermission, text, "run as the directory's owner, or with sudo"};
 }
 
 // Backoff after running out of file descriptors.
@@ -173,7 +175,7 @@ Error http_error(const Endpoint& bind, const error_code& error) {
 Result<void, Error> check_socket_path(const std::filesystem::path& path) {
   if (path.string().size() + sizeof ".new" <= sizeof(sockaddr_un::sun_path)) return {};
   return Fail(Error{Errc::kFile, "control socket " + path.string() + ": the path is too long",
-                    "use a --dir path shorter than 90 characters"});
+                    Remedy::kShortenDirectory});
 }
 
 Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::path& path,
@@ -182,7 +184,7 @@ Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::pat
   if (auto fits = check_socket_path(path); !fits) return Fail(fits.error());
   if (Client::connect(path)) {
     return Fail(Error{Errc::kAlreadyRunning, path.string() + ": a daemon is already running",
-                      "ginnel down, or use a different --dir"});
+                      Remedy::kStopDaemonOrChangeDirectory});
   }
   auto server = std::make_unique<AcceptingServer>(std::move(handler), options);
   // Bind to a temporary name and rename, so that the socket is never visible with the wrong mode.

@@ -1,5 +1,7 @@
 #include "runtime/config/policy_file.h"
 
+#include <ginnel/remedy.h>
+
 #include "base/join_text.h"
 #include "runtime/config/policy_dns.h"
 #include "runtime/config/rules.h"
@@ -115,7 +117,7 @@ std::string dns_table_toml(const std::string& title, const auto& table) {
 Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path,
                                               const acl::MemberLookup& lookup) {
   const auto invalid = [](Errc code, const std::vector<std::string>& lines) {
-    return Fail(with_details({code, "the policy is invalid", "ginnel policy check --help"}, lines));
+    return Fail(with_details({code, "the policy is invalid", Remedy::kCheckPolicySyntax}, lines));
   };
   const auto root = parse_toml(text);
   if (!root) return invalid(root.error().code, {format_problem(path, root.error())});
@@ -138,7 +140,7 @@ Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string
   if (const auto failures = acl::run_tests(policy, lookup); !failures.empty()) {
     return Fail(with_details(
         {Errc::kConfigValue, "the policy fails its tests with the nodes' actual tags and addresses",
-         "ginnel nodes"},
+         Remedy::kListNodes},
         failures));
   }
   return policy;

@@ -1,5 +1,7 @@
 #include "runtime/config/ports.h"
 
+#include <ginnel/remedy.h>
+
 #include "runtime/config/values.h"
 
 namespace ginnel::config {
@@ -23,31 +25,31 @@ std::optional<std::string> port_forwarding_hint(const Config& config) {
 
 Error missing_public_address_error() {
   return {Errc::kConfigValue, "this hub has no public address, so nodes cannot find or join it",
-          "ginnel config set hub.public ADDR:PORT, then ginnel down and ginnel up"};
+          Remedy::kSetPublicAddress};
 }
 
 bool is_missing_public_address(const Config& config) {
   return config.hub && config.hub->public_addresses.empty() && config.network.secret_file.empty();
 }
 
-std::optional<std::string> hub_setup_hint(const Config& config) {
-  if (!is_missing_public_address(config)) return port_forwarding_hint(config);
-  return missing_public_address_error().text + "; run `ginnel config set hub.public ADDR:PORT`";
+std::optional<Error> hub_setup_hint(const Config& config) {
+  if (is_missing_public_address(config)) return missing_public_address_error();
+  const auto text = port_forwarding_hint(config);
+  if (!text) return std::nullopt;
+  return Error{Errc::kConfigValue, *text};
 }
 
 Error add_port_hint(Error error, const Config& config) {
   if (error.code != Errc::kPortBusy || !config.hub) return error;
   const bool uses_public_port = !config.node.listen && !config.hub->public_addresses.empty();
-  error.hint = "ginnel config set " +
-               std::string(uses_public_port ? "hub.public ADDR:PORT" : "node.listen PORT") +
-               ", or stop the other program; a hub also needs PORT+1";
+  error.set_remedy(uses_public_port ? Remedy::kChangeHubPublicPort : Remedy::kChangeHubListenPort);
   return error;
 }
 
 Error add_probe_port_hint(Error error, const Config& config) {
   if (error.code != Errc::kPortBusy || !config.hub) return error;
   error.text += "; a hub needs a second port for NAT type detection";
-  error.hint = "ginnel config set hub.probe_port PORT, or stop the other program";
+  error.set_remedy(Remedy::kChangeProbePort);
   return error;
 }
 

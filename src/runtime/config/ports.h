@@ -22,7 +22,7 @@ bool is_missing_public_address(const Config& config);
 Error missing_public_address_error();
 
 // Describes any remaining setup before other nodes can use this hub.
-std::optional<std::string> hub_setup_hint(const Config& config);
+std::optional<Error> hub_setup_hint(const Config& config);
 
 // Add hub-specific advice to a kPortBusy error.
 Error add_port_hint(Error error, const Config& config);

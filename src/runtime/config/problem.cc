@@ -1,5 +1,7 @@
 #include "runtime/config/problem.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::config {
 
 std::string format_problem(std::string_view path, const Problem& problem) {
@@ -14,8 +16,7 @@ std::string format_problem(std::string_view path, const Problem& problem) {
 Error as_error(std::string_view path, const std::vector<Problem>& problems) {
   const std::string count =
       problems.size() == 1 ? "1 problem" : std::to_string(problems.size()) + " problems";
-  return {problems.front().code, std::string(path) + ": " + count,
-          "fix the file, then run ginnel config check"};
+  return {problems.front().code, std::string(path) + ": " + count, Remedy::kCheckConfig};
 }
 
 }  // namespace ginnel::config

@@ -147,8 +147,7 @@ AssignError set_allow(Config& c, const Value& v) {
   std::vector<Id> ids;
   for (const Value& item : v.items) {
     const auto id = Id::parse(item.text);
-    if (!id)
-      return "must contain Ids (C or S followed by a UUID), as shown by `ginnel peers --json`";
+    if (!id) return "must contain Ids (C or S followed by a UUID), as in the list of peers";
     ids.push_back(*id);
   }
   c.network.allow = std::move(ids);
@@ -169,7 +168,7 @@ AssignError set_ignore_unreadable(Config& c, const Value& v) {
   const bool is_code =
       v.text.size() == kCodeDigits && v.text.find_first_not_of("0123456789abcdef") == v.text.npos;
   if (!is_code && v.text != "none")
-    return "must be the override code from `ginnel status`, or \"none\"";
+    return "must be the override code from the node's status, or \"none\"";
   c.network.ignore_unreadable = is_code ? v.text : "";
   return std::nullopt;
 }

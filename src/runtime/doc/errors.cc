@@ -1,5 +1,8 @@
 #include "runtime/doc/errors.h"
 
+#include "base/remedies.h"
+#include "runtime/doc/command_hints.h"
+
 namespace ginnel::doc {
 
 std::optional<Errc> errc_from_name(std::string_view name) {
@@ -14,8 +17,13 @@ void describe(Coder& coder, Error& error) {
   std::string name(code_name(coder.is_decoding() ? Errc::kInternal : error.code));
   coder.field("code", name);
   coder.field("text", error.text);
-  coder.field("hint", error.hint);
+  std::string hint = command_hint(error);
+  std::string remedy(remedy_name(error.remedy));
+  coder.fields("hint, omit_empty(remedy), omit_empty(error.remedy_arguments)",
+               {hint, omit_empty(remedy), omit_empty(error.remedy_arguments)});
   if (!coder.is_decoding()) return;
+  error.hint = std::move(hint);
+  error.remedy = remedy_from_name(remedy);
   const auto code = errc_from_name(name);
   error.code = code.value_or(Errc::kInternal);
   if (!code) error.text += " (" + name + ")";

@@ -4,8 +4,6 @@
 
 namespace ginnel::doc {
 
-GINNEL_FIELDS_OF(Attempt, or_null(it.local), it.remote, it.kind, it.result, or_null(it.reason),
-                 or_null(it.fix), it.at)
 GINNEL_FIELDS_OF(node::PathCost, or_null(it.via), it.rtt, it.loss, it.cost, it.age,
                  named("selected", it.is_selected), it.carries_less)
 

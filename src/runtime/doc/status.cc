@@ -2,10 +2,20 @@
 
 #include <algorithm>
 
+#include "runtime/doc/command_hints.h"
+
 namespace ginnel::doc {
 
 bool is_direct(PathKind kind) {
   return kind == PathKind::kLan || kind == PathKind::kDirect || kind == PathKind::kPunched;
+}
+
+void describe(Coder& coder, Attempt& it) {
+  std::string fix = it.fix.empty() ? command_hint(it.remedy, it.remedy_arguments) : it.fix;
+  coder.fields(
+      "it.local, it.remote, it.kind, it.result, it.reason, fix, it.at",
+      {or_null(it.local), it.remote, it.kind, it.result, or_null(it.reason), or_null(fix), it.at});
+  if (coder.is_decoding()) it.fix = std::move(fix);
 }
 
 void describe(Coder& coder, PeerState& state) {

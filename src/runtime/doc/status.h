@@ -12,6 +12,7 @@ namespace ginnel::doc {
 // Returns true if the path uses UDP and no relay.
 bool is_direct(PathKind kind);
 
+void describe(Coder& coder, Attempt& it);
 void describe(Coder& coder, PeerState& state);
 void describe(Coder& coder, PathKind& kind);
 void describe(Coder& coder, Pacing& pacing);

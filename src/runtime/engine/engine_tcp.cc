@@ -1,6 +1,8 @@
 // Engine: TCP fallback setup.
 #include <algorithm>
 
+#include <ginnel/remedy.h>
+
 #include "io/clock.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/engine.h"
@@ -37,12 +39,11 @@ Result<void, Error> Engine::listen_for_tcp() {
     if (primary && endpoint.port == primary->port) continue;
     const auto listener = tcp_transport_->listen({endpoint, true});
     if (listener) continue;
-    const bool is_busy = listener.error().code == Errc::kPortBusy;
+    const auto code = listener.error().code;
+    const std::string text = "hub.tcp: " + listener.error().text;
+    if (code == Errc::kPortBusy) return Fail(Error{code, text, Remedy::kUseReverseProxy});
     return Fail(Error{
-        listener.error().code, "hub.tcp: " + listener.error().text,
-        is_busy ? "a web server on that port can act as a reverse proxy; see hub.tcp_front in "
-                  "`ginnel help config`"
-                : "use a local address; ports below 1024 require root or CAP_NET_BIND_SERVICE"});
+        code, text, "use a local address; ports below 1024 require root or CAP_NET_BIND_SERVICE"});
   }
   return {};
 }

@@ -1,5 +1,7 @@
 #include "runtime/engine/state_loader.h"
 
+#include <ginnel/remedy.h>
+
 #include "io/file.h"
 
 namespace ginnel::runtime {
@@ -8,8 +10,7 @@ namespace {
 using node::PolicyLoss;
 
 Error hub_state_error(Error error, const std::string& alternative) {
-  error.hint =
-      "ginnel hub restore FILE, or " + alternative + " to rely on what the other nodes remember";
+  error.set_remedy(Remedy::kRestoreHub, {alternative});
   return error;
 }
 

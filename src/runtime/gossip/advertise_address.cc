@@ -1,5 +1,7 @@
 #include "runtime/gossip/advertise_address.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 
 #include "io/network_reader.h"
@@ -32,8 +34,7 @@ Error no_unique_address_error(const Address& bind, const Addresses& found) {
     text = "multiple addresses found:";
     for (const io::InterfaceAddress& entry : found) text += " " + entry.address.text();
   }
-  return {Errc::kUsage, "gossip: bind " + bind.text() + ": " + text,
-          "choose one with --advertise ADDR (or the `advertise` library option)"};
+  return {Errc::kUsage, "gossip: bind " + bind.text() + ": " + text, Remedy::kSetAdvertiseAddress};
 }
 
 }  // namespace

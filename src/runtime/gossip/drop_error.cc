@@ -1,5 +1,7 @@
 #include "runtime/gossip/drop_error.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::gossip {
 
 Error drop_error(swim::Drop reason, const std::string& operation) {
@@ -8,7 +10,7 @@ Error drop_error(swim::Drop reason, const std::string& operation) {
     case swim::Drop::kTooLarge: return {Errc::kTooLarge, prefix + "too large", "reduce the size"};
     case swim::Drop::kEmpty: return {Errc::kUsage, prefix + "empty message", ""};
     case swim::Drop::kUnknownMember:
-      return {Errc::kUnknownPeer, prefix + "no such member", "ginnel members"};
+      return {Errc::kUnknownPeer, prefix + "no such member", Remedy::kListMembers};
     default: return {Errc::kWouldBlock, prefix + "too many pending operations", "try again"};
   }
 }
@@ -17,7 +19,7 @@ Error metadata_unsupported_error(swim::AppProtocol app, std::string_view operati
   return {Errc::kWrongApp,
           std::string(operation) + ": this cluster runs app \"" + std::string(app_name(app)) +
               "\", which does not support shared data",
-          "start each member with --app ginnel"};
+          Remedy::kUseGinnelApp};
 }
 
 }  // namespace ginnel::gossip

@@ -1,5 +1,7 @@
 #include "runtime/gossip/member_engine.h"
 
+#include <ginnel/remedy.h>
+
 #include "io/clock.h"
 #include "io/free_port.h"
 #include "runtime/gossip/tcp_datagrams.h"
@@ -20,9 +22,9 @@ constexpr Nanoseconds kAcceptPause = 100ms;
 // file.
 Error with_bind_hint(Error error) {
   if (error.code == Errc::kPortBusy) {
-    error.hint = "stop the process using the port, or choose another address or port with --bind";
+    error.set_remedy(Remedy::kChangeBindPort);
   }
-  if (error.code == Errc::kConfigValue) error.hint = "--bind must be a local address";
+  if (error.code == Errc::kConfigValue) error.set_remedy(Remedy::kBindLocalAddress);
   return error;
 }
 

@@ -1,5 +1,7 @@
 #include "runtime/local_api/client.h"
 
+#include <ginnel/remedy.h>
+
 #include <array>
 #include <cerrno>
 #include <utility>
@@ -10,10 +12,10 @@ namespace ginnel::local_api {
 namespace {
 
 Error not_running(const std::string& socket_path) {
-  return {Errc::kNotRunning, socket_path + ": no daemon is running", "ginnel up"};
+  return {Errc::kNotRunning, socket_path + ": no daemon is running", Remedy::kStartDaemon};
 }
 Error connection_lost() {
-  return {Errc::kNotRunning, "lost connection to the daemon", "ginnel up"};
+  return {Errc::kNotRunning, "lost connection to the daemon", Remedy::kStartDaemon};
 }
 
 Error connect_error(const std::filesystem::path& path, int error_number) {
@@ -24,7 +26,7 @@ Error connect_error(const std::filesystem::path& path, int error_number) {
   if (!std::filesystem::exists(path, ignored)) {
     return {Errc::kPermission,
             path.string() + ": cannot access the directory to check whether a node is running",
-            "sudo ginnel status"};
+            Remedy::kRunAsOwner};
   }
   return {Errc::kPermission, path.string() + ": permission denied",
           "use sudo, or join the group named in control.read_group, app_group or admin_group"};
@@ -82,7 +84,8 @@ Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
     return std::move(fd_);
   reader_.feed(text);
   if (const auto body = next(); !body) return Fail(body.error());
-  return Fail(Error{Errc::kVersion, "the daemon did not upgrade the connection", "ginnel version"});
+  return Fail(
+      Error{Errc::kVersion, "the daemon did not upgrade the connection", Remedy::kCompareVersions});
 }
 
 io::Fd Client::daemon_pidfd() const { return io::peer_pidfd(fd_.get()); }
@@ -118,7 +121,7 @@ Result<void, Error> Client::wait(io::Interest interest) {
     if (ready == output_fd_) return Fail(Error{Errc::kCancelled, "output was closed", ""});
     if (ready) return {};
     if (std::chrono::steady_clock::now() >= deadline)
-      return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", "ginnel status"});
+      return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", Remedy::kShowStatus});
   }
 }
 

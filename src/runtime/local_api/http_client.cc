@@ -1,5 +1,7 @@
 #include "runtime/local_api/http_client.h"
 
+#include <ginnel/remedy.h>
+
 #include <charconv>
 
 #include "runtime/local_api/error_document.h"
@@ -10,8 +12,7 @@ namespace {
 constexpr std::string_view kMissed = R"({"v":1,"missed":)";
 
 Error malformed_response() {
-  return {Errc::kInternal, "malformed response from the daemon",
-          "ginnel version, to check that the client and daemon versions match"};
+  return {Errc::kInternal, "malformed response from the daemon", Remedy::kCompareVersions};
 }
 
 }  // namespace

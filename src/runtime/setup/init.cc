@@ -1,5 +1,7 @@
 // `ginnel init`: creates a network, or a node in a shared-secret network.
 #include "base/host_port.h"
+
+#include <ginnel/remedy.h>
 #include "crypto/base64.h"
 #include "crypto/sign.h"
 #include "io/as_invoker.h"
@@ -68,7 +70,8 @@ Result<node::CreateNetworkOptions, Error> choose_settings(const InitOptions& opt
 }
 
 Error invalid_settings_error() {
-  return {Errc::kUsage, "init: the name or the address range is invalid", "ginnel init --help"};
+  return {Errc::kUsage, "init: the name or the address range is invalid",
+          Remedy::kCheckNetworkSettings};
 }
 
 // Requires a certificate in `keys`.
@@ -104,14 +107,15 @@ Result<NodeSummary, Error> write_new_node(const InitOptions& options, const Node
 Result<NodeSummary, Error> init_with_remote_hub(const InitOptions& options,
                                                 const NodeDirectory& existing, Rng& rng) {
   if (existing.config.hub || existing.secret_network)
-    return Fail(Error{Errc::kUsage, "init: --first-hub is not for a hub or a shared-secret network",
-                      "choose another directory with --dir"});
+    return Fail(Error{Errc::kUsage,
+                      "init: a hub or a shared-secret network cannot have a separate first hub",
+                      Remedy::kChangeDirectory});
   node::LocalIdentity keys = generate_keys(Role::kPeer, existing, rng);
   const auto settings = choose_settings(options, existing, keys.network);
   if (!settings) return Fail(settings.error());
   if (settings->name == options.hub_name)
     return Fail(Error{Errc::kUsage, "init: this node and the hub need different names",
-                      "set --name or --hub-name"});
+                      Remedy::kUseDistinctNames});
   const auto hub = node::certify_with_hub(keys, *settings, options.hub_name, rng, io::wall());
   if (!hub) return Fail(invalid_settings_error());
 
@@ -149,11 +153,11 @@ std::optional<node::LocalIdentity> keys_of(const FirstHubFile& file) {
 // Rejects flags that contradict the existing node instead of silently ignoring them.
 Result<void, Error> check_flags_match(const InitOptions& options, const NodeDirectory& existing) {
   const config::Config& config = existing.config;
-  const auto conflict = [](const char* flag, const char* key, const std::string& value) {
-    return Fail(
-        Error{Errc::kExists,
-              std::string("init: this node already exists, and ") + flag + " would change it",
-              std::string("ginnel config set ") + key + " " + value});
+  const auto conflict = [](const std::string& key, const std::string& value) {
+    return Fail(Error{Errc::kExists,
+                      "init: this node already exists, with another " + key,
+                      Remedy::kChangeSetting,
+                      {key, value}});
   };
   if (existing.identity->enrollment.role == Role::kPeer &&
       (options.hub || !options.public_address.empty()))
@@ -164,15 +168,15 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
     return Fail(Error{Errc::kExists,
                       "init: this node already belongs to the network " + enrollment.network_name +
                           " (" + enrollment.cidr.text() + ")",
-                      "omit --network and --cidr, or choose another directory with --dir"});
+                      Remedy::kOmitNetworkSettings});
   }
   const bool same_address =
       config.hub &&
       options.public_address == config::format_hub_addresses(config.hub->public_addresses);
   if (!options.public_address.empty() && !same_address)
-    return conflict("--public", "hub.public", options.public_address);
+    return conflict("hub.public", options.public_address);
   if (options.listen && options.listen != config.node.listen)
-    return conflict("--listen", "node.listen", options.listen->text());
+    return conflict("node.listen", options.listen->text());
   return {};
 }
 
@@ -192,9 +196,8 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
   }
   const bool hub = options.hub || existing->config.hub;
   if (!hub && !has_remote_hub && !existing->secret_network) {
-    return Fail(Error{
-        Errc::kUsage, "init: --hub is required to create a network",
-        "ginnel init --hub to create a network, or ginnel join --token-file FILE to join one"});
+    return Fail(
+        Error{Errc::kUsage, "init: only a hub can create a network", Remedy::kCreateAsHubOrJoin});
   }
   auto rng = kernel_rng();
   if (!rng) return Fail(rng.error());

@@ -1,6 +1,8 @@
 // `ginnel join`: redeems a token for a certificate. Also implements forgetting a network.
 #include <algorithm>
 
+#include <ginnel/remedy.h>
+
 #include "base/hub_errors.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
@@ -8,6 +10,7 @@
 #include "io/host.h"
 #include "runtime/config/edit.h"
 #include "runtime/config_file.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/ephemeral_lock.h"
 #include "runtime/hub_sources.h"
 #include "runtime/keys.h"
@@ -22,16 +25,16 @@ using store::Identity;
 using store::StatePaths;
 
 Error token_error(wire::TokenError error) {
-  const std::string hint = "create a new token: ginnel invite";
   switch (error) {
     case wire::TokenError::kMalformed: break;
     case wire::TokenError::kVersion:
       return {Errc::kVersion, "join: the token was created by an incompatible version",
               "run the same version of ginnel here and where the token is created"};
     case wire::TokenError::kChecksum:
-      return {Errc::kTokenMalformed, "join: the token is truncated or mistyped", hint};
+      return {Errc::kTokenMalformed, "join: the token is truncated or mistyped",
+              Remedy::kRecreateToken};
   }
-  return {Errc::kTokenMalformed, "join: malformed token", hint};
+  return {Errc::kTokenMalformed, "join: malformed token", Remedy::kRecreateToken};
 }
 
 Result<wire::Token, Error> read_token(const JoinOptions& options) {
@@ -43,11 +46,9 @@ Result<wire::Token, Error> read_token(const JoinOptions& options) {
 
 Result<void, Error> check_role(const wire::Token& token, const JoinOptions& options) {
   if ((token.role == Role::kHub) == options.hub) return {};
-  const char* text =
-      options.hub ? "join --hub: the token is for a peer" : "join: the token is for a hub";
-  const char* hint = options.hub ? "create a hub token: ginnel invite --hub --name NAME"
-                                 : "add --hub, --listen, --public";
-  return Fail(Error{Errc::kTokenInvalid, text, hint});
+  if (options.hub)
+    return Fail(Error{Errc::kTokenInvalid, "join: the token is for a peer", Remedy::kGetHubToken});
+  return Fail(Error{Errc::kTokenInvalid, "join: the token is for a hub", Remedy::kJoinAsHub});
 }
 
 Result<void, Error> check_config(const NodeDirectory& existing, const JoinOptions& options) {
@@ -56,12 +57,12 @@ Result<void, Error> check_config(const NodeDirectory& existing, const JoinOption
     return Fail(Error{
         Errc::kSharedSecret,
         "join: " + file + " sets network.secret_file, and shared-secret networks do not use tokens",
-        "ginnel init --name N, or remove the setting"});
+        Remedy::kJoinWithSecret});
   }
   const bool only_reconfigures = existing.identity && !options.new_identity && !options.token;
   if (existing.config.hub && !options.hub && !only_reconfigures) {
     return Fail(Error{Errc::kUsage, "join: " + file + " has a [hub] section",
-                      "remove the section, or join with --hub"});
+                      Remedy::kJoinAsHubOrRemoveSection});
   }
   return {};
 }
@@ -145,8 +146,8 @@ std::vector<wire::HubEntry> hubs_from_token(const wire::Token& token) {
 // Adds a retry hint to a write error that follows a successful enrollment. A retry can succeed
 // because the keys are already persisted.
 Error with_retry_hint(Error error) {
-  error.hint =
-      "fix the problem and repeat this join; the hub has already enrolled this node's keys";
+  error.set_hint(
+      "fix the problem and repeat this join; the hub has already enrolled this node's keys");
   return error;
 }
 
@@ -154,7 +155,7 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
                                   const JoinOptions& options) {
   if (token.is_ephemeral) {
     return Fail(Error{Errc::kUsage, "join: an ephemeral node exists only while it is running",
-                      "ginnel up --token-file FILE"});
+                      Remedy::kJoinEphemeral});
   }
   if (auto unused = check_no_ephemeral_daemon(options.paths); !unused) return Fail(unused.error());
   if (auto checked = check_no_root_key(options.paths); existing.identity && !checked)
@@ -188,7 +189,8 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
   if (!written) return Fail(with_retry_hint(written.error()));
   const bool is_second_hub = options.hub && identity->enrollment.hubs.size() == 1;
   if (is_second_hub && options.on_progress)
-    options.on_progress(make_no_witness_error().text + ": " + make_no_witness_error().hint);
+    options.on_progress(make_no_witness_error().text + ": " +
+                        doc::command_hint(make_no_witness_error()));
   return written;
 }
 
@@ -214,7 +216,8 @@ Result<NodeSummary, Error> keep_enrollment(const NodeDirectory& existing,
   if (summary.changed) {
     if (auto written = write_config_text(options.paths.config_file, *text); !written)
       return Fail(written.error());
-    if (options.running) summary.setup_hint = "restart the node to apply the new settings";
+    if (options.running)
+      summary.setup_hint = Error{Errc::kConfigValue, "restart the node to apply the new settings"};
   }
   const std::string outcome =
       summary.changed ? "only its settings were changed" : "no changes made";
@@ -236,7 +239,7 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
     return Fail(
         Error{Errc::kWrongNetwork,
               "join: " + options.paths.state.string() + " holds the identity of another network",
-              "choose another directory with --dir, or run ginnel leave --forget"});
+              Remedy::kLeaveOrChangeDirectory});
   }
   if (options.running || (options.only_if_needed && !has_expired_certificate(identity.enrollment)))
     return keep_enrollment(existing, options, "");
@@ -281,7 +284,7 @@ Result<NodeSummary, Error> join_node(const JoinOptions& options) {
       is_enrolled ? rejoin(*existing, *token, options) : enroll(*existing, *token, options);
   if (joined || !options.hub) return joined;
   Error error = joined.error();
-  error.hint = adapt_hint_for_hub(error.hint);
+  adapt_remedy_for_hub(error);
   return Fail(std::move(error));
 }
 
@@ -299,7 +302,8 @@ Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
   if (!token) return Fail(token.error());
   if (auto checked = check_role(*token, options); !checked) return Fail(checked.error());
   if (!token->is_ephemeral)
-    return Fail(Error{Errc::kUsage, "join: the token is not for an ephemeral node", "ginnel join"});
+    return Fail(Error{Errc::kUsage, "join: the token is not for an ephemeral node",
+                      Remedy::kJoinPermanently});
   auto identity = new_identity(*token, std::nullopt);
   if (!identity) return Fail(identity.error());
   auto name = name_for(*token, options, existing->config);

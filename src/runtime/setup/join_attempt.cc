@@ -28,7 +28,7 @@ Result<void, Error> check_writable(const std::filesystem::path& file, const std:
   if (!exists) io::remove_file(file);
   if (written || !exists) return written;
   Error error = written.error();
-  error.hint = "make the file writable, or set node.name and network.hubs in it manually";
+  error.set_hint("make the file writable, or set node.name and network.hubs in it manually");
   return Fail(std::move(error));
 }
 

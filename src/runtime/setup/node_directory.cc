@@ -1,5 +1,7 @@
 #include "runtime/setup/node_directory.h"
 
+#include <ginnel/remedy.h>
+
 #include "base/host_port.h"
 #include "io/entropy.h"
 #include "io/file.h"
@@ -64,11 +66,8 @@ NodeSummary summarize_identity(const Identity& identity) {
 }
 
 Error not_a_hub_error(const std::string& context) {
-  return {
-      Errc::kExists, context + ": this node is enrolled as a peer and cannot become a hub",
-      "enroll it again with a hub token: run `ginnel invite --hub --name NAME` with an admin key, "
-      "then "
-      "`ginnel leave --forget` and `ginnel join --hub --token-file FILE --public ADDR:PORT` here"};
+  return {Errc::kExists, context + ": this node is enrolled as a peer and cannot become a hub",
+          Remedy::kReenrollAsHub};
 }
 
 Result<Rng, Error> kernel_rng() {

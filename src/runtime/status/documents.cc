@@ -5,13 +5,14 @@
 #include "base/hub_errors.h"
 #include "node/hub_client/hub_diagnosis.h"
 #include "runtime/config/ports.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel {
 namespace {
 
 std::string hint_for(const std::string& code) {
   for (const HubErrorInfo& cause : hub_errors()) {
-    if (code_name(cause.code) == code) return std::string(cause.hint);
+    if (code_name(cause.code) == code) return doc::command_hint(make_hub_error(cause.code, ""));
   }
   return "ginnel help " + code;
 }
@@ -48,15 +49,15 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
     if (!hub.diagnosis || is_premature(*hub.diagnosis, info)) continue;
     const bool unreachable = hub.diagnosis->code == Errc::kHubUnreachable;
     out.push_back({std::string(code_name(hub.diagnosis->code)), unreachable ? "warning" : "error",
-                   hub.diagnosis->text, hub.diagnosis->hint});
+                   hub.diagnosis->text, doc::command_hint(*hub.diagnosis)});
   }
   const auto warn = [&](std::string_view code, const Error& problem) {
-    out.push_back({std::string(code), "warning", problem.text, problem.hint});
+    out.push_back({std::string(code), "warning", problem.text, doc::command_hint(problem)});
   };
   if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
   if (auto problem = info.tun_error) {
     problem->text = "no TUN device, using userspace networking: " + problem->text;
-    if (problem->hint.empty()) problem->hint = hint_for("E_NO_TUN");
+    if (doc::command_hint(*problem).empty()) problem->hint = hint_for("E_NO_TUN");
     warn("E_NO_TUN", *problem);
   }
   for (const Error& problem : uplink_problems(status, info)) warn("E_UPLINK", problem);
@@ -69,13 +70,15 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
   }
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
   for (const Error& problem : info.missing_routers)
-    out.push_back({kNoRouterCode, "error", problem.text, problem.hint});
+    out.push_back({kNoRouterCode, "error", problem.text, doc::command_hint(problem)});
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
   if (info.names_error) warn("E_NAMES", *info.names_error);
   for (const Error& problem : info.full_disks) warn("E_DISK", problem);
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
-    out.push_back({notice.code, error ? "error" : "warning", notice.text, hint_for(notice.code)});
+    const std::string text =
+        doc::with_command_hint(notice.text, notice.remedy, notice.remedy_arguments);
+    out.push_back({notice.code, error ? "error" : "warning", text, hint_for(notice.code)});
   }
   return out;
 }

@@ -5,6 +5,7 @@
 #include "base/hub_errors.h"
 #include "io/clock.h"
 #include "proto/raft/voters.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
 
@@ -49,8 +50,8 @@ void add_election_status(const node::Node& node, doc::Status& status) {
   if (outage && is_used && (node.is_hub() || status.has_online_hub())) {
     status.health.push_back({.code = std::string(code_name(Errc::kNoQuorum)),
                              .severity = "error",
-                             .text = "no Master: " + outage->text,
-                             .fix = outage->hint,
+                             .text = "no Master: " + outage->error.text,
+                             .fix = doc::command_hint(outage->error),
                              .cause = std::string(outage->cause)});
   }
   const auto master = node.election_manager().master(io::now());
@@ -58,7 +59,7 @@ void add_election_status(const node::Node& node, doc::Status& status) {
   const bool lacks_witness = raft::provisional_leader(master->members).has_value();
   if (lacks_witness && is_used && node.is_hub()) {
     const Error warning = make_no_witness_error();
-    status.health.push_back({"E_WITNESS", "warning", warning.text, warning.hint});
+    status.health.push_back({"E_WITNESS", "warning", warning.text, doc::command_hint(warning)});
   }
   if (master->is_present)
     status.master = {node_ref(node, master->id), master->fence, lacks_witness};

@@ -1,6 +1,7 @@
 #include "runtime/status/kv_status.h"
 
 #include "node/kv/kv_service.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel {
 namespace {
@@ -28,7 +29,7 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
   if (!hubs) problem = hubs.error();
   if (!problem) return;
   status.kv->problem = problem->text;
-  status.kv->hint = problem->hint;
+  status.kv->hint = doc::command_hint(*problem);
   const bool is_used = service.client().is_used() || node.election_manager().is_etcd_hub() ||
                        (service.server() && service.server()->is_used());
   // An unreachable hub is reported by itself.
@@ -37,7 +38,7 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
                 : !node.is_hub();
   if (!is_used || is_on_other_hub) return;
   status.health.push_back(
-      {std::string(code_name(problem->code)), "error", problem->text, problem->hint});
+      {std::string(code_name(problem->code)), "error", problem->text, doc::command_hint(*problem)});
 }
 
 }  // namespace ginnel

@@ -4,6 +4,7 @@
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/config/ports.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/status/election_status.h"
 #include "runtime/status/health.h"
 #include "runtime/status/kv_status.h"
@@ -204,7 +205,8 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   }
   const auto [confirmed, problem] = node.hub().reachability();
   if (confirmed) out.self.reached_at = confirmed->text();
-  if (problem) out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, problem->hint});
+  if (problem)
+    out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, doc::command_hint(*problem)});
   // Any member can send such a report, so it is not an error of the hub.
   if (const auto peers = peers_reporting(node, kNoRouterCode); !peers.empty()) {
     out.health.push_back({kNoRouterCode, "warning",

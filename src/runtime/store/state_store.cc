@@ -1,5 +1,7 @@
 #include "runtime/store/state_store.h"
 
+#include <ginnel/remedy.h>
+
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -20,8 +22,7 @@ Error directory_error(const std::filesystem::path& directory, int error_number) 
   const bool denied = error_number == EACCES || error_number == EPERM || error_number == EROFS;
   return {denied ? Errc::kPermission : Errc::kFile,
           directory.string() + ": " + io::errno_text(error_number),
-          denied ? "run with sudo, or choose another directory with --dir"
-                 : "choose another directory with --dir"};
+          denied ? Remedy::kChangeUserOrDirectory : Remedy::kChangeDirectory};
 }
 
 Result<void, Error> remove_file(const std::filesystem::path& path) {
@@ -74,7 +75,7 @@ Result<std::optional<ByteVector>, Error> StateStore::read_file(std::string_view 
   auto bytes = io::read_file(path, {.bytes_max = kStateBytesMax, .secret = true});
   if (bytes) return std::optional(std::move(*bytes));
   Error error = bytes.error();
-  if (error.code == Errc::kPermission) error.hint = "run as the directory's owner, or with sudo";
+  if (error.code == Errc::kPermission) error.set_hint("run as the directory's owner, or with sudo");
   if (is_key(name) && error.code != Errc::kKeyFileMode) error.code = Errc::kKeyUnreadable;
   return Fail(error);
 }

@@ -1,5 +1,7 @@
 #include "proto/swim/metadata/write_error.h"
 
+#include <ginnel/remedy.h>
+
 namespace ginnel::swim::metadata {
 namespace {
 
@@ -17,10 +19,10 @@ Error to_error(WriteError error, const Key& key) {
       return {Errc::kUsage,
               subject +
                   ": keys must be 1 to 512 bytes, and member keys are writable only by their owner",
-              "ginnel metadata put --help"};
+              Remedy::kCheckMetadataKey};
     case WriteError::kDenied:
       return {Errc::kDenied, subject + ": no rule in the network ACL allows this node to write it",
-              "ginnel policy show"};
+              Remedy::kShowPolicy};
     case WriteError::kTooLarge:
       return {Errc::kTooLarge,
               subject + ": exceeds the limit of 512 bytes per key or 1 MiB per value",
@@ -36,7 +38,7 @@ Error to_error(WriteError error, const Key& key) {
                   "metadata store (65536 keys) or this member's quota is full",
               "reuse keys, wait for the tombstones to expire, or keep short-lived keys in kv"};
     case WriteError::kUnknownKey:
-      return {Errc::kUnknownKey, subject + ": not found", "ginnel metadata ls"};
+      return {Errc::kUnknownKey, subject + ": not found", Remedy::kListMetadata};
     case WriteError::kClockSkew:
       return {Errc::kClock,
               subject + ": its version is more than 5 minutes ahead of this host's clock",
@@ -60,7 +62,7 @@ Result<void, Error> check_synced(const Metadata& metadata, Instant now) {
   }
   if (metadata.is_synced()) return {};
   return Fail(Error{Errc::kTimeout, "this member has not received all metadata yet",
-                    "check that it can reach the others: ginnel members"});
+                    Remedy::kCheckMembers});
 }
 
 }  // namespace ginnel::swim::metadata
