@@ -16,7 +16,7 @@ except ImportError:  # setuptools < 70.1
 
 class BuildLibrary(build_ext):
     def get_ext_filename(self, fullname):
-        return fullname.replace(".", os.sep) + ".so.3"
+        return fullname.replace(".", os.sep) + ".so.4"
 
     def build_extension(self, ext):
         memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
@@ -30,7 +30,7 @@ class BuildLibrary(build_ext):
         self.mkpath(os.path.dirname(target))
         with tempfile.TemporaryDirectory() as prefix:
             self.spawn(["cmake", "--install", self.build_temp, "--component", "library", "--prefix", prefix])
-            self.copy_file(f"{prefix}/lib/libginnel.so.3", target)
+            self.copy_file(f"{prefix}/lib/libginnel.so.4", target)
 
 
 class PlatformWheel(bdist_wheel):

@@ -22,11 +22,12 @@ static void on_chat(void* user, const ginnel_message* message) {
 }
 
 static void on_acked(void* user, const ginnel_result* result) {
-  const ginnel_failed* failed = result->failed;
   struct chat_state* chat_state = user;
   size_t i;
-  for (i = 0; i < result->failed_count; ++i)
-    fprintf(stderr, "not delivered to %s: %s\n", failed[i].peer, failed[i].error->text);
+  for (i = 0; i < result->item_count; ++i) {
+    const ginnel_failed* failed = result->items[i];
+    fprintf(stderr, "not delivered to %s: %s\n", failed->peer, failed->error->text);
+  }
   --chat_state->pending;
 }
 

@@ -71,16 +71,15 @@ void run_worker(const std::string& name) {
   auto node = Node::join({.token = ginnel::token_from_env(), .name = name}).value();
   std::string greeting = "hello";  // handlers run one at a time, so this needs no mutex
   std::atomic<bool> synced = false;
-  const auto config = node.kv().watch(
-      "config/greeting",
-      [&](const ginnel::KvEntry& entry) {
-        greeting = entry.deleted ? "hello" : entry.text();
-        std::cout << "greeting: " + greeting + "\n" << std::flush;
-      },
-      [&](const auto& status) {
-        synced = status.has_value();
-        synced.notify_one();
-      });
+  const auto on_entry = [&](const ginnel::KvEntry& entry) {
+    greeting = entry.deleted ? "hello" : entry.text();
+    std::cout << "greeting: " + greeting + "\n" << std::flush;
+  };
+  const auto on_status = [&](const auto& status) {
+    synced = status.has_value();
+    synced.notify_one();
+  };
+  const auto config = node.kv().watch("config/greeting", on_entry, {.on_status = on_status});
   synced.wait(false);
   const auto jobs = node.on_request("jobs", [&](const ginnel::Request& job) {
     job.reply(greeting + ", " + job.text() + " (from " + name + ")").value();

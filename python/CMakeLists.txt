@@ -10,9 +10,9 @@ if(GINNEL_PYTHON_DIR)
   # The module looks next to itself first, so this link makes any prefix work.
   cmake_path(ABSOLUTE_PATH GINNEL_PYTHON_DIR BASE_DIRECTORY ${CMAKE_INSTALL_PREFIX}
     OUTPUT_VARIABLE module_dir)
-  file(RELATIVE_PATH library ${module_dir}/ginnel ${CMAKE_INSTALL_FULL_LIBDIR}/libginnel.so.3)
-  file(CREATE_LINK ${library} ${CMAKE_CURRENT_BINARY_DIR}/libginnel.so.3 SYMBOLIC)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/libginnel.so.3 DESTINATION ${GINNEL_PYTHON_DIR}/ginnel
+  file(RELATIVE_PATH library ${module_dir}/ginnel ${CMAKE_INSTALL_FULL_LIBDIR}/libginnel.so.4)
+  file(CREATE_LINK ${library} ${CMAKE_CURRENT_BINARY_DIR}/libginnel.so.4 SYMBOLIC)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/libginnel.so.4 DESTINATION ${GINNEL_PYTHON_DIR}/ginnel
     COMPONENT python EXCLUDE_FROM_ALL)
 else()
   install(CODE [[message("Skipping the Python module: /usr/bin/python3 was not found")]]

@@ -20,8 +20,8 @@ add_library(libginnel)
 add_library(ginnel::ginnel ALIAS libginnel)
 ginnel_bundle(libginnel ginnel_c_api ginnel_memberlist)
 set_target_properties(libginnel PROPERTIES OUTPUT_NAME ginnel EXPORT_NAME ginnel
-  SOVERSION 3  # GINNEL_ABI_VERSION
-  VERSION 3.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  SOVERSION 4  # GINNEL_ABI_VERSION
+  VERSION 4.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 if(BUILD_SHARED_LIBS AND NOT WIN32)
   set(exports ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
   configure_file(${PROJECT_SOURCE_DIR}/cmake/exports.map.in ${exports} @ONLY)

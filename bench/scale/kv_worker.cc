@@ -100,10 +100,10 @@ class Fleet {
     for (ginnel::Node& node : nodes_) {
       watches_.push_back(node.kv().watch(
           "watched", [this](const ginnel::KvEntry& entry) { ++seen_[std::stoi(entry.text())]; },
-          [this](const auto& status) {
+          {.on_status = [this](const auto& status) {
             exit_on_error(status);
             ++synced_;
-          }));
+          }}));
     }
     while (synced_ < count_) turn();
   }

@@ -15,19 +15,24 @@
 #pragma once
 #include <ginnel/export.h>
 #include <ginnel/future.h>
+#include <ginnel/types.h>
 
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace ginnel {
 
 namespace api {
 class Backend;
 }
+
+/// Options for Node::admin().
+struct AdminOptions {
+  std::string passphrase = {};  ///< Decrypts this node's admin key, if it is encrypted.
+};
 
 /// The terms of a token; see Admin::invite().
 struct Invitation {
@@ -44,6 +49,23 @@ struct Invitation {
   std::string replace = {};
   /// The overlay IPv4 address that the node gets. Requires a single use. Default: a hub's choice.
   std::string address = {};
+};
+
+/// Options for Admin::cancel_invite().
+struct CancelInviteOptions {
+  bool revoke_nodes = false;  ///< Also revoke every node that the token has enrolled.
+};
+
+/// Options for Admin::apply_policy().
+struct ApplyPolicyOptions {
+  /// Unless zero, every node reverts after this time, at most one hour, if Admin::confirm_policy()
+  /// has not been called.
+  std::chrono::seconds trial = {};
+};
+
+/// Options for Admin::rollback_policy().
+struct RollbackPolicyOptions {
+  std::string id = {};  ///< Of a policy in the audit log. Default: the one before the last change.
 };
 
 /// Options for Admin::add_key().
@@ -67,15 +89,14 @@ class GINNEL_EXPORT Admin {
 
   /// Returns a token for Node::join(). Also fails with kConfigValue (no hub has a public address).
   Future<Result<std::string, Error>> invite(const Invitation& invitation = {});
-  /// Cancels a token, given itself or its id from `ginnel invite --list`. With `revoke_nodes`, also
-  /// revokes every node that it has enrolled. Also fails with kTokenInvalid.
-  Future<Result<void, Error>> cancel_invite(std::string_view token, bool revoke_nodes = false);
+  /// Cancels a token, given itself or its id from `ginnel invite --list`.
+  /// Also fails with kTokenInvalid.
+  Future<Result<void, Error>> cancel_invite(std::string_view token,
+                                            const CancelInviteOptions& options = {});
   /// Permanently revokes the node with this name or Id. Also fails with kUnknownPeer.
   Future<Result<void, Error>> revoke(std::string_view peer);
   /// Sets and removes ACL tags of a node. Fails like revoke(), or with kRevoked.
-  Future<Result<void, Error>> tag(std::string_view peer,
-                                  const std::map<std::string, std::string>& set,
-                                  const std::vector<std::string>& del = {});
+  Future<Result<void, Error>> tag(std::string_view peer, const TagChanges& changes);
   /// Renames a node. Fails like tag(), or with kNameTaken.
   Future<Result<void, Error>> rename(std::string_view peer, std::string_view name);
 
@@ -84,16 +105,16 @@ class GINNEL_EXPORT Admin {
   /// Returns the lines that applying `toml` would remove and add, if any. Needs no admin key. Fails
   /// like check_policy(), and runs the tests with the nodes' actual tags too.
   Future<Result<std::string, Error>> diff_policy(std::string_view toml);
-  /// Replaces the network's access rules, groups, routes and DNS settings. With a `trial` of up to
-  /// one hour, every node reverts after that time unless confirm_policy() is called. Also fails
-  /// like diff_policy().
-  Future<Result<void, Error>> apply_policy(std::string_view toml, std::chrono::seconds trial = {});
+  /// Replaces the network's access rules, groups, routes and DNS settings. Also fails like
+  /// diff_policy().
+  Future<Result<void, Error>> apply_policy(std::string_view toml,
+                                           const ApplyPolicyOptions& options = {});
   /// Keeps the pending policy. Fails with kUsage if there is none, or with kConflict if another
   /// admin key has applied it.
   Future<Result<void, Error>> confirm_policy();
-  /// Undoes the last change of the policy, or returns to the one with `id` in the audit log. Fails
-  /// with kUsage if there is no such policy.
-  Future<Result<void, Error>> rollback_policy(std::string_view id = {});
+  /// Undoes the last change of the policy, or returns to an earlier one. Fails with kUsage if there
+  /// is no such policy.
+  Future<Result<void, Error>> rollback_policy(const RollbackPolicyOptions& options = {});
 
   /// Generates an admin key on this node, and appoints it with the root key. Node::create() writes
   /// that to `state/root.key` in Options::dir. Reads and decrypts the file before it returns.

@@ -30,9 +30,11 @@
  *   come from the same thread.
  * - Strings are NUL-terminated UTF-8, and string lists are NULL-terminated. Binary data is a
  *   pointer and a size, with no terminator; the pointer may be NULL if the size is 0.
- * - Structs start with their size, as compiled by the side that provides them. New fields are
- *   appended, and read as zero when an older caller lacks them. (ginnel_failed is passed in
- *   arrays, so its layout is frozen.)
+ * - Optional arguments are in a struct, to which the call takes a pointer that may be NULL. A zero
+ *   field selects its default, so write `ginnel_lock_options options = {.size = sizeof options};`.
+ * - Structs start with their size, as compiled by the side that provides them, and are always
+ *   passed by pointer. Later releases append fields, which read as zero when an older caller lacks
+ *   them. A call fails with GINNEL_E_USAGE if it is given a nonzero field that it does not know.
  * - Durations are in milliseconds. A negative timeout waits indefinitely. */
 #ifndef GINNEL_GINNEL_C_H
 #define GINNEL_GINNEL_C_H
@@ -46,7 +48,7 @@ extern "C" {
 #endif
 
 /** Incremented on every incompatible ABI change. */
-#define GINNEL_ABI_VERSION 3
+#define GINNEL_ABI_VERSION 4
 
 /** A node. Free it with ginnel_close(). */
 typedef struct ginnel_node ginnel_node;
@@ -202,18 +204,32 @@ GINNEL_EXPORT ginnel_future* ginnel_join(const ginnel_options* options);
 GINNEL_EXPORT ginnel_future* ginnel_create(const ginnel_options* options);
 /** Like ginnel_join, but never enrolls: the state directory must already have an identity. */
 GINNEL_EXPORT ginnel_future* ginnel_open(const ginnel_options* options);
-/** Connects to the daemon whose state directory is `dir`, waiting up to `timeout_ms` for it to
- * start. NULL selects the CLI's default. `loop` is a ginnel_loop. */
-GINNEL_EXPORT ginnel_future* ginnel_attach(const char* dir, int loop, int64_t timeout_ms);
+/** Options for ginnel_attach(). */
+typedef struct ginnel_attach_options {
+  size_t size;        /**< Size of this struct. */
+  const char* dir;    /**< The daemon's state directory. Default: that of the CLI. */
+  int loop;           /**< A ginnel_loop. */
+  int64_t timeout_ms; /**< How long to wait for a daemon that is not running yet. */
+  int64_t linger_ms;  /**< See ginnel_close. Default: 10 s. */
+} ginnel_attach_options;
+/** Connects to the local daemon. The result has the `node`. */
+GINNEL_EXPORT ginnel_future* ginnel_attach(const ginnel_attach_options* options);
 /** Waits until the callbacks have processed all received messages. Fails with GINNEL_E_USAGE inside
  * a callback. Closing does this too. */
 GINNEL_EXPORT ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms);
+/** Options for ginnel_shutdown(). */
+typedef struct ginnel_shutdown_options {
+  size_t size;       /**< Size of this struct. */
+  int64_t linger_ms; /**< Default: the `linger_ms` that the node was started with. */
+  int no_linger;     /**< Nonzero to wait for nothing. */
+} ginnel_shutdown_options;
 /** Closes the node without freeing it, so other threads may still be using it. Waits up to
  * `linger_ms` for sent messages to be handled, for received ones, unanswered requests and accepted
  * streams. Canceling ends that wait. The result has the `count` of undelivered messages, and that
  * of the `unhandled` ones, which go to the node's next subscriber or back to their senders. Fails
  * with GINNEL_E_USAGE inside a callback. */
-GINNEL_EXPORT ginnel_future* ginnel_shutdown(ginnel_node* node, int64_t linger_ms);
+GINNEL_EXPORT ginnel_future* ginnel_shutdown(ginnel_node* node,
+                                             const ginnel_shutdown_options* options);
 /** Closes and frees the node. Waits up to ginnel_options.linger_ms for queued messages, and up to
  * 3 s to notify the other nodes. Other handles remain valid and must still be freed. Inside a
  * callback, returns immediately and closes in the background; no further callbacks run, except
@@ -238,8 +254,8 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_connection(ginnel_node* node,
 
 /** @} */
 /** @name Administration
- * These fail with GINNEL_E_DENIED on a node without an admin key. `passphrase` is that key's, or
- * NULL. On a peer, they wait until a hub has stored the change. See admin.h.
+ * These fail with GINNEL_E_DENIED on a node without an admin key. On a peer, they wait until a
+ * hub has stored the change. See admin.h.
  * @{ */
 
 /** The terms of a token. NULL or 0 selects a field's default. */
@@ -260,41 +276,77 @@ typedef struct ginnel_invitation {
 /** The result's `text` is a new token. `invitation` may be NULL. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_invite(ginnel_node* node,
                                                  const ginnel_invitation* invitation);
-/** Cancels a token, given itself or its id. If `revoke_nodes` is nonzero, also revokes every node
- * that it has enrolled. */
-GINNEL_EXPORT ginnel_future* ginnel_admin_cancel_invite(ginnel_node* node, const char* token,
-                                                        int revoke_nodes, const char* passphrase);
+/** Options for ginnel_admin_cancel_invite(). */
+typedef struct ginnel_cancel_invite_options {
+  size_t size;            /**< Size of this struct. */
+  const char* passphrase; /**< Of this node's admin key. */
+  int revoke_nodes;       /**< Nonzero to also revoke every node that the token has enrolled. */
+} ginnel_cancel_invite_options;
+/** Cancels a token, given itself or its id. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_cancel_invite(
+    ginnel_node* node, const char* token, const ginnel_cancel_invite_options* options);
+
+/** Options for the changes that have no others. */
+typedef struct ginnel_admin_options {
+  size_t size;            /**< Size of this struct. */
+  const char* passphrase; /**< Of this node's admin key. */
+} ginnel_admin_options;
 /** Permanently revokes the node with this name or Id. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_revoke(ginnel_node* node, const char* peer,
-                                                 const char* passphrase);
-/** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) ACL tags of a node. Either list
- * may be NULL. */
+                                                 const ginnel_admin_options* options);
+/** A change of a node's ACL tags or member tags. Other tags are kept. */
+typedef struct ginnel_tag_changes {
+  size_t size;               /**< Size of this struct. */
+  const char* const* set;    /**< The tags to add or replace: name, value, ..., NULL. */
+  const char* const* remove; /**< The names of the tags to remove. */
+} ginnel_tag_changes;
+/** Sets and removes ACL tags of a node. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_tag(ginnel_node* node, const char* peer,
-                                              const char* const* set, const char* const* del,
-                                              const char* passphrase);
+                                              const ginnel_tag_changes* changes,
+                                              const ginnel_admin_options* options);
 /** Renames a node. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_rename(ginnel_node* node, const char* peer,
-                                                 const char* name, const char* passphrase);
+                                                 const char* name,
+                                                 const ginnel_admin_options* options);
+
 /** Validates the text of a policy file and runs its tests, without a network. */
 GINNEL_EXPORT int ginnel_check_policy(const char* toml, ginnel_error* error);
 /** The result's `text` is the policy in effect, as the text of a policy file. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_policy(ginnel_node* node);
 /** The result's `text` has the lines that applying `toml` would remove and add. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_diff_policy(ginnel_node* node, const char* toml);
-/** Replaces the network's policy. Unless `trial_ms` is 0, every node reverts after that time if
- * the change is not confirmed. */
+/** Options for ginnel_admin_apply_policy(). */
+typedef struct ginnel_apply_policy_options {
+  size_t size;            /**< Size of this struct. */
+  const char* passphrase; /**< Of this node's admin key. */
+  int64_t trial_ms;       /**< Unless 0, an unconfirmed change is reverted after this time. */
+} ginnel_apply_policy_options;
+/** Replaces the network's policy. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_apply_policy(ginnel_node* node, const char* toml,
-                                                       int64_t trial_ms, const char* passphrase);
+                                                       const ginnel_apply_policy_options* options);
 /** Keeps the pending policy that this node has applied. */
-GINNEL_EXPORT ginnel_future* ginnel_admin_confirm_policy(ginnel_node* node, const char* passphrase);
-/** Returns to the policy with `id` in the audit log. If `id` is NULL, undoes the last change. */
-GINNEL_EXPORT ginnel_future* ginnel_admin_rollback_policy(ginnel_node* node, const char* id,
-                                                          const char* passphrase);
-/** Generates an admin key on this node and appoints it with the root key. `name` defaults to that
- * of the node. `passphrase` encrypts the new key. All strings but the first may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_confirm_policy(ginnel_node* node,
+                                                         const ginnel_admin_options* options);
+/** Options for ginnel_admin_rollback_policy(). */
+typedef struct ginnel_rollback_policy_options {
+  size_t size;            /**< Size of this struct. */
+  const char* passphrase; /**< Of this node's admin key. */
+  const char* id;         /**< Of a policy in the audit log. Default: the previous one. */
+} ginnel_rollback_policy_options;
+/** Undoes the last change of the policy, or returns to an earlier one. */
+GINNEL_EXPORT ginnel_future* ginnel_admin_rollback_policy(
+    ginnel_node* node, const ginnel_rollback_policy_options* options);
+
+/** Options for ginnel_admin_add_key(). */
+typedef struct ginnel_admin_key_options {
+  size_t size;                 /**< Size of this struct. */
+  const char* name;            /**< The name of the new key. Default: that of the node. */
+  const char* passphrase;      /**< Encrypts the new key. */
+  const char* root_passphrase; /**< Decrypts the root key. */
+} ginnel_admin_key_options;
+/** Generates an admin key on this node and appoints it with the root key. */
 GINNEL_EXPORT ginnel_future* ginnel_admin_add_key(ginnel_node* node, const char* root_key_file,
-                                                  const char* root_passphrase, const char* name,
-                                                  const char* passphrase);
+                                                  const ginnel_admin_key_options* options);
 
 /** @} */
 /** @name Sending
@@ -331,9 +383,9 @@ typedef struct ginnel_failed {
   const char* peer;          /**< As given by the caller. */
   const ginnel_error* error; /**< Cause of the failure. */
 } ginnel_failed;
-/** Sends a message to one or more peers with application-level acknowledgment. The result lists
- * those that `failed`, and has the first one's error. The peer GINNEL_ANY selects one subscriber.
- */
+/** Sends a message to one or more peers with application-level acknowledgment. The result's
+ * `items` are the failures, of type ginnel_failed, and its error is the first one's. The peer
+ * GINNEL_ANY selects one subscriber. */
 GINNEL_EXPORT ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers,
                                                size_t peer_count, const char* channel,
                                                const void* data, size_t size, int64_t timeout_ms);
@@ -717,18 +769,23 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_ma
 
 /** Called when a lock is lost. */
 typedef void (*ginnel_lost_fn)(void* user, const ginnel_error* reason);
+/** Options for ginnel_lock_acquire(). */
+typedef struct ginnel_lock_options {
+  size_t size;            /**< Size of this struct. */
+  ginnel_lost_fn on_lost; /**< Called once, at least 2 s before the lock is granted again. */
+  void* user;             /**< Passed to `on_lost`. */
+} ginnel_lock_options;
 /** The result has the network-wide `lock` with this name. With a timeout of 0, fails with
- * GINNEL_E_WOULD_BLOCK if the lock is held. `lost` may be NULL; it is called once if the lock is
- * lost, at least 2 s before the lock is granted again. */
+ * GINNEL_E_WOULD_BLOCK if the lock is held. */
 GINNEL_EXPORT ginnel_future* ginnel_lock_acquire(ginnel_node* node, const char* name,
-                                                 int64_t timeout_ms, ginnel_lost_fn lost,
-                                                 void* user);
+                                                 int64_t timeout_ms,
+                                                 const ginnel_lock_options* options);
 /** Returns the fencing token, which increases with each grant. A store that rejects tokens below
  * the highest it has seen is safe from a stalled process that has unknowingly lost the lock. */
 GINNEL_EXPORT uint64_t ginnel_lock_fence(const ginnel_lock* lock);
 /** Returns 0 if the lock was lost. */
 GINNEL_EXPORT int ginnel_lock_is_held(const ginnel_lock* lock);
-/** Releases the lock. Unlike ginnel_lock_free, does not wait for a running `lost` callback. */
+/** Releases the lock. Unlike ginnel_lock_free, does not wait for a running `on_lost`. */
 GINNEL_EXPORT void ginnel_lock_release(ginnel_lock* lock);
 /** Releases and frees the lock; the next waiter acquires it immediately. Call before ginnel_close.
  */
@@ -798,8 +855,14 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const cha
 /** Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
  * After GINNEL_E_TIMEOUT, the messages stay stored. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);
-/** The result's `items` are the oldest dead letters, up to `limit`, as ginnel_dead_letter. */
-GINNEL_EXPORT ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit);
+/** Options for ginnel_outbox_dead_letters(). */
+typedef struct ginnel_dead_letter_options {
+  size_t size;  /**< Size of this struct. */
+  size_t limit; /**< The most dead letters to return. Default: 100. */
+} ginnel_dead_letter_options;
+/** The result's `items` are the oldest dead letters, of type ginnel_dead_letter. */
+GINNEL_EXPORT ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox,
+                                                        const ginnel_dead_letter_options* options);
 /** Sends the dead letters with this id again, without a TTL. The result has their `count`. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id);
 /** Deletes the dead letters with this id. The result has their `count`. */
@@ -833,8 +896,6 @@ typedef struct ginnel_result {
   size_t size;                 /**< Size of this struct. */
   const ginnel_error* error;   /**< NULL on success. */
   const ginnel_message* reply; /**< The reply to a request. */
-  const ginnel_failed* failed; /**< The failures of an acknowledged send. */
-  size_t failed_count;         /**< Number of entries in `failed`. */
   ginnel_stream* stream;       /**< The opened stream, which the caller must free. */
   int fd;                      /**< The dialed socket, which the caller must close, or -1. */
   ginnel_lock* lock;           /**< The acquired lock, which the caller must free. */
@@ -921,9 +982,14 @@ typedef struct ginnel_endpoint {
   const char* address; /**< "ADDR:PORT". */
   int is_lan;          /**< 0 for a public address. */
 } ginnel_endpoint;
+/** Options for ginnel_diagnostics_endpoints(). */
+typedef struct ginnel_endpoints_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< Default: 10 s. */
+} ginnel_endpoints_options;
 /** Asks `peer` for its endpoints. The result's `items` are of type ginnel_endpoint. */
 GINNEL_EXPORT ginnel_future* ginnel_diagnostics_endpoints(ginnel_node* node, const char* peer,
-                                                          int64_t timeout_ms);
+                                                          const ginnel_endpoints_options* options);
 
 /** The status of a hub. */
 typedef struct ginnel_hub {
@@ -965,10 +1031,9 @@ GINNEL_EXPORT ginnel_future* ginnel_gossip_members(ginnel_node* node);
 GINNEL_EXPORT ginnel_subscription* ginnel_gossip_on_member(ginnel_node* node,
                                                            ginnel_member_fn handler, void* user,
                                                            ginnel_error* error);
-/** Sets (`set`: name, value, ..., NULL) and removes (`del`: names) this node's member tags. Tags
- * persist across restarts. Either list may be NULL. */
-GINNEL_EXPORT ginnel_future* ginnel_gossip_change_tags(ginnel_node* node, const char* const* set,
-                                                       const char* const* del);
+/** Sets and removes this node's member tags, which persist across restarts. */
+GINNEL_EXPORT ginnel_future* ginnel_gossip_change_tags(ginnel_node* node,
+                                                       const ginnel_tag_changes* changes);
 
 /** Selects the members that get a gossip query, and when it ends. See query.h. */
 typedef struct ginnel_query_options {

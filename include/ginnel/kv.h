@@ -55,6 +55,11 @@ struct KvEntry {
   std::string text() const { return {reinterpret_cast<const char*>(data.data()), data.size()}; }
 };
 
+/// Options for Kv::get() and Kv::new_request_id().
+struct KvReadOptions {
+  std::chrono::nanoseconds timeout = kKvTimeout;  ///< How long to keep trying.
+};
+
 /// Options for Kv::put() and Kv::erase().
 struct KvWriteOptions {
   /// Fail with kConflict unless the key has this revision. 0 means that it must be absent.
@@ -74,6 +79,13 @@ struct KvListOptions {
   std::string after = {};                         ///< Return only keys that sort after this one.
   std::size_t limit = 0;                          ///< The most entries to return, or 0 for all.
   std::chrono::nanoseconds timeout = kKvTimeout;  ///< How long to keep trying without progress.
+};
+
+/// Options for Kv::watch().
+struct KvWatchOptions {
+  /// Receives success once the current entries have been reported, an error when the watch is
+  /// interrupted, and success again when it has resumed. Without it, errors are logged.
+  std::function<void(const Result<void, Error>&)> on_status = {};
 };
 
 /// Entries, and the state of the store that they lead to.
@@ -111,11 +123,11 @@ class GINNEL_EXPORT Kv {
   explicit Kv(api::Backend* backend) : backend_(backend) {}
 
   /// Returns the key's entry, or nullopt if it is absent.
-  Future<Result<std::optional<KvEntry>, Error>> get(
-      std::string_view key, std::chrono::nanoseconds timeout = kKvTimeout) const;
+  Future<Result<std::optional<KvEntry>, Error>> get(std::string_view key,
+                                                    const KvReadOptions& options = {}) const;
 
   /// Returns a snapshot of the entries whose keys start with `prefix`.
-  Future<Result<KvEntries, Error>> list(std::string_view prefix = {},
+  Future<Result<KvEntries, Error>> list(std::string_view prefix,
                                         const KvListOptions& options = {}) const;
 
   /// Sets a key, and returns the revision once that is on disk.
@@ -130,17 +142,13 @@ class GINNEL_EXPORT Kv {
                                              const KvWriteOptions& options = {});
 
   /// Returns a unique KvWriteOptions::request_id. It takes one round trip to the store.
-  Future<Result<std::string, Error>> new_request_id(
-      std::chrono::nanoseconds timeout = kKvTimeout) const;
+  Future<Result<std::string, Error>> new_request_id(const KvReadOptions& options = {}) const;
 
   /// Calls `handler` on the handler thread with each entry whose key starts with `prefix`, and then
   /// with each change, in revision order. A watch outlasts outages and restarts. If it has missed
   /// changes, it reports the difference to the current state instead, including deletions.
-  ///
-  /// `on_status` receives success once the current entries have been reported, an error when the
-  /// watch is interrupted, and success again when it has resumed. Without it, errors are logged.
   Subscription watch(std::string_view prefix, std::function<void(const KvEntry&)> handler,
-                     std::function<void(const Result<void, Error>&)> on_status = {});
+                     const KvWatchOptions& options = {});
   /// Returns a watch without a handler.
   KvCursor open_cursor(std::string_view prefix);
 

@@ -27,6 +27,20 @@ typedef struct ginnel_kv_entry {
 /** Receives an entry. */
 typedef void (*ginnel_kv_entry_fn)(void* user, const ginnel_kv_entry* entry);
 
+/** Options for ginnel_kv_get() and ginnel_kv_new_request_id(). */
+typedef struct ginnel_kv_read_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< Defaults to 10 s. */
+} ginnel_kv_read_options;
+
+/** Options for ginnel_kv_list(). */
+typedef struct ginnel_kv_list_options {
+  size_t size;        /**< Size of this struct. */
+  const char* after;  /**< Return only keys that sort after this one. */
+  size_t limit;       /**< The most entries to return, or 0 for all. */
+  int64_t timeout_ms; /**< Defaults to 10 s. */
+} ginnel_kv_list_options;
+
 /** Options of a write; see ginnel::KvWriteOptions. NULL, or a zero field, selects the default. */
 typedef struct ginnel_kv_write_options {
   size_t size;                /**< Size of this struct. */
@@ -42,11 +56,12 @@ typedef struct ginnel_kv_write_options {
  * @{ */
 
 /** The result has the key's entry. Fails with GINNEL_E_UNKNOWN_KEY if there is none. */
-GINNEL_EXPORT ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms);
-/** The result is a snapshot, at its `revision`, of the first `limit` (0: all) keys that start with
- * `prefix` and sort after `after`. Both strings may be NULL. */
+GINNEL_EXPORT ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key,
+                                           const ginnel_kv_read_options* options);
+/** The result is a snapshot, at its `revision`, of the keys that start with `prefix`, which may
+ * be NULL. */
 GINNEL_EXPORT ginnel_future* ginnel_kv_list(ginnel_node* node, const char* prefix,
-                                            const char* after, size_t limit, int64_t timeout_ms);
+                                            const ginnel_kv_list_options* options);
 /** Sets a key. The result has the `revision` once that is on disk. */
 GINNEL_EXPORT ginnel_future* ginnel_kv_put(ginnel_node* node, const char* key, const void* data,
                                            size_t size, const ginnel_kv_write_options* options);
@@ -55,7 +70,8 @@ GINNEL_EXPORT ginnel_future* ginnel_kv_delete(ginnel_node* node, const char* key
                                               const ginnel_kv_write_options* options);
 /** The result's `text` is an id with which a write can be repeated after
  * GINNEL_E_OUTCOME_UNKNOWN. */
-GINNEL_EXPORT ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms);
+GINNEL_EXPORT ginnel_future* ginnel_kv_new_request_id(ginnel_node* node,
+                                                      const ginnel_kv_read_options* options);
 
 /** @} */
 /** @name Watches
@@ -63,11 +79,16 @@ GINNEL_EXPORT ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, int64_t
 
 /** Receives NULL when a watch has caught up, or the error that has interrupted it. */
 typedef void (*ginnel_kv_status_fn)(void* user, const ginnel_error* error);
-/** Reports the entries whose keys start with `prefix`, and then their changes. `on_status` may be
- * NULL. See ginnel::Kv::watch(). */
+/** Options for ginnel_kv_watch(). */
+typedef struct ginnel_kv_watch_options {
+  size_t size;                   /**< Size of this struct. */
+  ginnel_kv_status_fn on_status; /**< Gets the handler's `user`. Without it, errors are logged. */
+} ginnel_kv_watch_options;
+/** Reports the entries whose keys start with `prefix`, and then their changes. See
+ * ginnel::Kv::watch(). */
 GINNEL_EXPORT ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
-                                                   ginnel_kv_entry_fn handler,
-                                                   ginnel_kv_status_fn on_status, void* user,
+                                                   ginnel_kv_entry_fn handler, void* user,
+                                                   const ginnel_kv_watch_options* options,
                                                    ginnel_error* error);
 
 /** A watch that the application reads at its own pace. Free it with ginnel_kv_cursor_free(). */

@@ -164,12 +164,32 @@ struct MemberlistOptions {
   std::string dir = {};
 };
 
+/// Options for Memberlist::join().
+struct JoinOptions {
+  std::chrono::nanoseconds timeout = std::chrono::seconds(10);  ///< For all addresses together.
+};
+
+/// Options for Memberlist::leave().
+struct LeaveOptions {
+  std::chrono::nanoseconds timeout = std::chrono::seconds(5);  ///< For the leave to propagate.
+};
+
+/// Options for Memberlist::send_reliable().
+struct ReliableOptions {
+  std::chrono::nanoseconds timeout = std::chrono::seconds(10);  ///< For the whole message.
+};
+
+/// Options for Memberlist::broadcast().
+struct BroadcastOptions {
+  std::string subject = {};  ///< Unless empty, replaces any queued broadcast with this subject.
+};
+
 class MemberlistImpl;
 
 /// A member of a gossip cluster. See memberlist.h for the threading rules.
 class GINNEL_EXPORT Memberlist {
  public:
-  using Nanoseconds = std::chrono::nanoseconds;  ///< The type of timeouts and RTTs.
+  using Nanoseconds = std::chrono::nanoseconds;  ///< The type of RTTs.
 
   /// Opens the sockets and starts the member.
   ///
@@ -189,10 +209,10 @@ class GINNEL_EXPORT Memberlist {
   /// Errors: kUnreachable (none responded), kNameTaken, kWrongApp, kTimeout, kClosed, kUsage
   /// (invalid address).
   Future<Result<std::size_t, Error>> join(const std::vector<std::string>& addresses,
-                                          Nanoseconds timeout = std::chrono::seconds(10));
+                                          const JoinOptions& options = {});
   /// Broadcasts a leave message and waits for it to propagate. The member keeps responding until
   /// shutdown().
-  Future<Result<void, Error>> leave(Nanoseconds timeout = std::chrono::seconds(5));
+  Future<Result<void, Error>> leave(const LeaveOptions& options = {});
   /// Stops immediately. Without a prior leave(), other members detect this as a failure. Later
   /// calls fail with kClosed.
   void shutdown();
@@ -222,12 +242,13 @@ class GINNEL_EXPORT Memberlist {
   /// Errors: those of send_best_effort(), kUnreachable, kTimeout.
   Future<Result<void, Error>> send_reliable(std::string_view name,
                                             std::span<const std::byte> message,
-                                            Nanoseconds timeout = std::chrono::seconds(10));
+                                            const ReliableOptions& options = {});
   /// Like send_best_effort(), but addressed by "ADDR[:PORT]".
   Result<void, Error> send_to(const std::string& address, std::span<const std::byte> message);
   /// Queues a broadcast, like memberlist's QueueBroadcast. It is sent to many members, which do not
-  /// forward it. It replaces any queued broadcast with the same subject.
-  Result<void, Error> broadcast(std::span<const std::byte> message, std::string_view subject = {});
+  /// forward it.
+  Result<void, Error> broadcast(std::span<const std::byte> message,
+                                const BroadcastOptions& options = {});
   /// Pings a member and returns the RTT.
   ///
   /// Errors: kUnknownPeer, kUnreachable, kClosed.
@@ -236,8 +257,7 @@ class GINNEL_EXPORT Memberlist {
   ///
   /// Errors: kWrongApp (app "none"), kTooLarge, kWouldBlock (256 pending), kClosed, kUsage (invalid
   /// name, timeout or pattern).
-  Future<Result<QueryResult, Error>> query(std::string_view name,
-                                           std::span<const std::byte> data = {},
+  Future<Result<QueryResult, Error>> query(std::string_view name, std::span<const std::byte> data,
                                            const QueryOptions& options = {});
   /// Subscribes to queries with this name, or with a prefix followed by `*`. Request::from() is
   /// nil, and the sender's name is not authenticated.

@@ -21,14 +21,14 @@ extern "C" {
 /** A member. Free it with ginnel_memberlist_free(). */
 typedef struct ginnel_memberlist ginnel_memberlist;
 
-/** Borrowed binary data. */
+/** Borrowed binary data. It is passed by value, so its layout never changes. */
 typedef struct ginnel_bytes {
   const void* data; /**< The bytes. */
   size_t data_size; /**< Size of `data`. */
 } ginnel_bytes;
 
 /** An entry in the member list. */
-typedef struct ginnel_gossip_member {
+typedef struct ginnel_memberlist_entry {
   size_t size;                     /**< Size of this struct. */
   const char* name;                /**< Unique in the cluster. */
   const char* address;             /**< "ADDR:PORT" */
@@ -36,28 +36,28 @@ typedef struct ginnel_gossip_member {
   uint32_t incarnation;            /**< SWIM incarnation number. */
   ginnel_bytes meta;               /**< At most 512 bytes. */
   const char* const* suspected_by; /**< Member names. */
-} ginnel_gossip_member;
+} ginnel_memberlist_entry;
 /** Receives a member list entry. */
-typedef void (*ginnel_gossip_member_fn)(void* user, const ginnel_gossip_member* member);
+typedef void (*ginnel_memberlist_entry_fn)(void* user, const ginnel_memberlist_entry* member);
 /** Receives binary data. */
 typedef void (*ginnel_data_fn)(void* user, const void* data, size_t size);
 
 /** Optional hooks, as in ginnel::gossip::Delegate. They run on the member's thread. Data returned
  * through `out` must stay valid until the hook is called again. */
 typedef struct ginnel_delegate {
-  size_t size;                       /**< Size of this struct. */
-  ginnel_gossip_member_fn on_join;   /**< A member joined or rejoined. */
-  ginnel_gossip_member_fn on_leave;  /**< A member failed or left. */
-  ginnel_gossip_member_fn on_update; /**< Metadata or address changed. */
+  size_t size;                          /**< Size of this struct. */
+  ginnel_memberlist_entry_fn on_join;   /**< A member joined or rejoined. */
+  ginnel_memberlist_entry_fn on_leave;  /**< A member failed or left. */
+  ginnel_memberlist_entry_fn on_update; /**< Metadata or address changed. */
   /** The member named `by` suspects `member`. */
-  void (*on_suspect)(void* user, const ginnel_gossip_member* member, const char* by);
+  void (*on_suspect)(void* user, const ginnel_memberlist_entry* member, const char* by);
   /** The address `other` claims the name of `member`. */
-  void (*on_conflict)(void* user, const ginnel_gossip_member* member, const char* other);
+  void (*on_conflict)(void* user, const ginnel_memberlist_entry* member, const char* other);
   ginnel_data_fn on_message; /**< A message or broadcast arrived. */
   /** Return 0 to reject the member. */
-  int (*accept_alive)(void* user, const ginnel_gossip_member* member);
+  int (*accept_alive)(void* user, const ginnel_memberlist_entry* member);
   /** Return 0 to reject a merge with these members. */
-  int (*accept_merge)(void* user, const ginnel_gossip_member* const* members, size_t count);
+  int (*accept_merge)(void* user, const ginnel_memberlist_entry* const* members, size_t count);
   /** Provides application data for a push/pull. */
   void (*local_state)(void* user, int join, ginnel_bytes* out);
   /** Receives another member's local_state. */
@@ -65,11 +65,12 @@ typedef struct ginnel_delegate {
   /** Provides up to 512 bytes for a probe ACK. */
   void (*ack_payload)(void* user, ginnel_bytes* out);
   /** Receives the RTT and ack_payload of a direct probe. */
-  void (*on_ping)(void* user, const ginnel_gossip_member* member, double rtt_seconds,
+  void (*on_ping)(void* user, const ginnel_memberlist_entry* member, double rtt_seconds,
                   const void* data, size_t size);
 } ginnel_delegate;
 
-/** Overrides one value of the timing preset. */
+/** Overrides one value of the timing preset. It is passed in arrays, so its layout never changes.
+ */
 typedef struct ginnel_tuning {
   const char* name; /**< A field of ginnel::gossip::Tuning, such as "probe_interval". */
   uint32_t value;   /**< A count, a flag, or a duration in milliseconds. */
@@ -109,15 +110,26 @@ GINNEL_EXPORT ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlis
 /** Shuts the member down and frees it. */
 GINNEL_EXPORT void ginnel_memberlist_free(ginnel_memberlist* list);
 
+/** Options for ginnel_memberlist_join(). */
+typedef struct ginnel_memberlist_join_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< Default: 10 s. */
+} ginnel_memberlist_join_options;
 /** Joins through `addresses`. The result has the `count` of those that responded. */
 GINNEL_EXPORT ginnel_future* ginnel_memberlist_join(ginnel_memberlist* list,
                                                     const char* const* addresses,
-                                                    int64_t timeout_ms);
+                                                    const ginnel_memberlist_join_options* options);
 /** Keeps trying to join `address`, like Memberlist::set(). */
 GINNEL_EXPORT int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address,
                                              ginnel_error* error);
+/** Options for ginnel_memberlist_leave(). */
+typedef struct ginnel_memberlist_leave_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< Default: 5 s. */
+} ginnel_memberlist_leave_options;
 /** Announces that this member is leaving, and waits for that to propagate. */
-GINNEL_EXPORT ginnel_future* ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms);
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_leave(
+    ginnel_memberlist* list, const ginnel_memberlist_leave_options* options);
 /** Replaces this member's metadata (at most 512 bytes). */
 GINNEL_EXPORT int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data,
                                                 size_t size, ginnel_error* error);
@@ -125,16 +137,27 @@ GINNEL_EXPORT int ginnel_memberlist_update_node(ginnel_memberlist* list, const v
 GINNEL_EXPORT int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, const char* name,
                                                      const void* data, size_t size,
                                                      ginnel_error* error);
+/** Options for ginnel_memberlist_send_reliable(). */
+typedef struct ginnel_memberlist_reliable_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< Default: 10 s. */
+} ginnel_memberlist_reliable_options;
 /** Sends a message over a stream, and waits until the member has received it. */
-GINNEL_EXPORT ginnel_future* ginnel_memberlist_send_reliable(ginnel_memberlist* list,
-                                                             const char* name, const void* data,
-                                                             size_t size, int64_t timeout_ms);
+GINNEL_EXPORT ginnel_future* ginnel_memberlist_send_reliable(
+    ginnel_memberlist* list, const char* name, const void* data, size_t size,
+    const ginnel_memberlist_reliable_options* options);
 /** Sends one datagram to "ADDR[:PORT]". */
 GINNEL_EXPORT int ginnel_memberlist_send_to(ginnel_memberlist* list, const char* address,
                                             const void* data, size_t size, ginnel_error* error);
-/** Queues a broadcast, which replaces a queued one with the same `subject` (may be NULL). */
+/** Options for ginnel_memberlist_broadcast(). */
+typedef struct ginnel_memberlist_broadcast_options {
+  size_t size;         /**< Size of this struct. */
+  const char* subject; /**< Replaces any queued broadcast with this subject. */
+} ginnel_memberlist_broadcast_options;
+/** Queues a broadcast. */
 GINNEL_EXPORT int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data,
-                                              size_t size, const char* subject,
+                                              size_t size,
+                                              const ginnel_memberlist_broadcast_options* options,
                                               ginnel_error* error);
 /** Pings a member. The result has the `rtt_seconds`. */
 GINNEL_EXPORT ginnel_future* ginnel_memberlist_ping(ginnel_memberlist* list, const char* name);
@@ -153,11 +176,12 @@ GINNEL_EXPORT ginnel_metadata* ginnel_memberlist_metadata(ginnel_memberlist* lis
 GINNEL_EXPORT int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error);
 /** Lists the live members, or all if `all` is nonzero, sorted by name. */
 GINNEL_EXPORT int ginnel_memberlist_members(ginnel_memberlist* list, int all,
-                                            ginnel_gossip_member_fn callback, void* user,
+                                            ginnel_memberlist_entry_fn callback, void* user,
                                             ginnel_error* error);
 /** Reports this member's own entry. */
-GINNEL_EXPORT int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip_member_fn callback,
-                                          void* user, ginnel_error* error);
+GINNEL_EXPORT int ginnel_memberlist_local(ginnel_memberlist* list,
+                                          ginnel_memberlist_entry_fn callback, void* user,
+                                          ginnel_error* error);
 /** Stores the Lifeguard health score; 0 is healthy. */
 GINNEL_EXPORT int ginnel_memberlist_health_score(ginnel_memberlist* list, int* score,
                                                  ginnel_error* error);

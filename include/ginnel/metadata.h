@@ -83,8 +83,8 @@ class GINNEL_EXPORT Metadata {
   Future<Result<void, Error>> erase(std::string_view key);
   /// Returns the value, or nullopt if the key is absent.
   Future<Result<std::optional<SharedValue>, Error>> get(std::string_view key) const;
-  /// Returns the keys that start with `prefix`, in sorted order.
-  Future<Result<std::vector<std::string>, Error>> keys(std::string_view prefix = {}) const;
+  /// Returns the keys that start with `prefix`, which may be empty, in sorted order.
+  Future<Result<std::vector<std::string>, Error>> keys(std::string_view prefix) const;
   /// Calls `handler` on the handler thread for each key that starts with `prefix`, and then with
   /// changes. They may be coalesced, but the latest state is always reported, even after a daemon
   /// restart.

@@ -89,6 +89,12 @@ inline constexpr std::string_view kAnyResponder = "@any";
 /// The default for how long closing a node waits for queued messages.
 inline constexpr std::chrono::seconds kDefaultLinger{10};
 
+/// Options for Node::close().
+struct CloseOptions {
+  /// How long to wait for queued messages. Default: the `linger` that the node was started with.
+  std::optional<std::chrono::nanoseconds> linger = {};
+};
+
 /// The result of Node::close().
 struct CloseReport {
   /// Messages that failed or remained unconfirmed, except failures that flush() has reported.
@@ -187,7 +193,7 @@ class GINNEL_EXPORT Node {
   /// further handlers run, except the callbacks of pending futures.
   ~Node();
 
-  /// Drains the node within `linger` (default: Options::linger):
+  /// Drains the node within CloseOptions::linger:
   ///
   /// 1. It takes no new requests or streams, and waits up to a third of the time for its messages.
   /// 2. It takes no new messages, and gives the handlers half of the remaining time for those that
@@ -204,8 +210,7 @@ class GINNEL_EXPORT Node {
   /// for it. With Loop::kExternal, it drives the loop and ends before it returns.
   ///
   /// Errors: kUsage (called from a handler), kClosed (already closed).
-  Future<Result<CloseReport, Error>> close(
-      std::optional<std::chrono::nanoseconds> linger = std::nullopt);
+  Future<Result<CloseReport, Error>> close(const CloseOptions& options = {});
   /// Waits until the handlers have processed all received messages.
   ///
   /// Errors: kTimeout, kUsage (called from a handler), kClosed.
@@ -216,9 +221,8 @@ class GINNEL_EXPORT Node {
   /// Returns this node's name.
   std::string name() const;
 
-  /// Returns a handle for administration (see admin.h). `passphrase` decrypts this node's admin
-  /// key, if that is encrypted.
-  Admin admin(std::string_view passphrase = {}) { return {impl_.get(), passphrase}; }
+  /// Returns a handle for administration (see admin.h).
+  Admin admin(const AdminOptions& options = {}) { return {impl_.get(), options.passphrase}; }
   /// Returns a handle to the status of peers, hubs and paths (see diagnostics.h).
   Diagnostics diagnostics() const { return Diagnostics(impl_.get()); }
   /// Returns a handle to the member list, member tags and queries (see gossip.h).

@@ -65,6 +65,11 @@ struct OutboxOptions {
   std::uint32_t max_deliveries = 20;
 };
 
+/// Options for Outbox::dead_letters().
+struct DeadLetterOptions {
+  std::size_t limit = 100;  ///< The most dead letters to return.
+};
+
 namespace api {
 class OutboxWorker;
 }
@@ -103,8 +108,9 @@ class GINNEL_EXPORT Outbox {
                                           std::string_view text, Ttl ttl = {},
                                           std::string_view id = {});
 
-  /// Returns the oldest dead letters, up to `limit`. Errors of these three calls: kFile, kClosed.
-  Future<Result<std::vector<DeadLetter>, Error>> dead_letters(std::size_t limit = 100);
+  /// Returns the oldest dead letters. Errors of these three calls: kFile, kClosed.
+  Future<Result<std::vector<DeadLetter>, Error>> dead_letters(
+      const DeadLetterOptions& options = {});
   /// Sends the dead letters with this id again, ahead of newer messages, without a TTL and with
   /// a new count of deliveries. Returns how many there were.
   Future<Result<std::size_t, Error>> retry_dead_letter(std::string_view id);

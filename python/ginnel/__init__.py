@@ -6,7 +6,7 @@
     node.send("bob", "chat", "hello")
     node.run()
 
-The package requires only the standard library and `libginnel.so.3`. It loads the library from
+The package requires only the standard library and `libginnel.so.4`. It loads the library from
 `$GINNEL_LIBRARY` if that is set, and otherwise from the package directory or the system library path.
 
 These conventions apply throughout:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from . import _native
-from ._call import CFunction, StrPath, c_string, check, milliseconds, to_pair_array, to_string_array
+from ._call import CFunction, StrPath, c_string, check, milliseconds, new_struct, tag_changes, to_pair_array
 from ._future import Future, blocking, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
@@ -47,7 +47,8 @@ class Admin:
     @blocking
     def cancel_invite(self, token: str, *, revoke_nodes: bool = False) -> Future[None]:
         """Cancels a token, given itself or its id. `revoke_nodes` also revokes every node that it has enrolled."""
-        return self._change(lib.ginnel_admin_cancel_invite, c_string(token), revoke_nodes)
+        return self._change(lib.ginnel_admin_cancel_invite, c_string(token), options=_native.CancelInviteOptions,
+                            revoke_nodes=revoke_nodes)
 
     @blocking
     def revoke(self, peer: str) -> Future[None]:
@@ -57,7 +58,7 @@ class Admin:
     @blocking
     def tag(self, peer: str, set: Mapping[str, str] | None = None, remove: Iterable[str] = ()) -> Future[None]:
         """Sets the ACL tags of a node that are in the dict `set`, and removes those named in `remove`."""
-        return self._change(lib.ginnel_admin_tag, c_string(peer), to_pair_array(set), to_string_array(remove))
+        return self._change(lib.ginnel_admin_tag, c_string(peer), tag_changes(set, remove))
 
     @blocking
     def rename(self, peer: str, name: str) -> Future[None]:
@@ -79,7 +80,8 @@ class Admin:
         """Replaces the network's policy. With a `trial` in seconds, it reverts unless `confirm_policy()` follows."""
         if trial < 0:
             raise ValueError("trial must not be negative")
-        return self._change(lib.ginnel_admin_apply_policy, c_string(toml), milliseconds(trial))
+        return self._change(lib.ginnel_admin_apply_policy, c_string(toml), options=_native.ApplyPolicyOptions,
+                            trial_ms=milliseconds(trial))
 
     @blocking
     def confirm_policy(self) -> Future[None]:
@@ -89,7 +91,7 @@ class Admin:
     @blocking
     def rollback_policy(self, id: str | None = None) -> Future[None]:
         """Undoes the last change of the policy, or returns to the one with `id` in the audit log."""
-        return self._change(lib.ginnel_admin_rollback_policy, c_string(id))
+        return self._change(lib.ginnel_admin_rollback_policy, options=_native.RollbackPolicyOptions, id=c_string(id))
 
     @blocking
     def add_key(self, root_key_file: StrPath, *, name: str | None = None, root_passphrase: str | None = None,
@@ -98,8 +100,11 @@ class Admin:
 
         Even `start()` returns only once the root key has been decrypted.
         """
-        return Future(lib.ginnel_admin_add_key(self._node._checked_handle(), c_string(root_key_file),
-                                               c_string(root_passphrase), c_string(name), c_string(passphrase)), to_none)
+        options = new_struct(_native.AdminKeyOptions, name=c_string(name), passphrase=c_string(passphrase),
+                             root_passphrase=c_string(root_passphrase))
+        return Future(lib.ginnel_admin_add_key(self._node._checked_handle(), c_string(root_key_file), options), to_none)
 
-    def _change(self, function: CFunction, *arguments: Any) -> Future[None]:
-        return Future(function(self._node._checked_handle(), *arguments, self._passphrase), to_none)
+    def _change(self, function: CFunction, *arguments: Any, options: Any = _native.AdminOptions,
+                **fields: object) -> Future[None]:
+        given = new_struct(options, passphrase=self._passphrase, **fields)
+        return Future(function(self._node._checked_handle(), *arguments, given), to_none)

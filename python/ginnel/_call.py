@@ -229,6 +229,19 @@ def from_string_array(array: Any) -> list[str]:
     return [decode(text) for text in itertools.takewhile(lambda text: text is not None, array)]
 
 
+def new_struct(struct_type: Any, **fields: object) -> Any:
+    """Returns a C struct that starts with its size."""
+    return struct_type(c.sizeof(struct_type), **fields)
+
+
+def timeout_options(timeout: float | None) -> Any:
+    return new_struct(_native.TimeoutOptions, timeout_ms=milliseconds(timeout) or 1)  # 0 selects the default
+
+
+def tag_changes(set: Mapping[str, str] | None, remove: Iterable[str]) -> Any:
+    return new_struct(_native.TagChanges, set=to_pair_array(set), remove=to_string_array(remove))
+
+
 def new_error() -> _native.Error:
     out = _native.Error()
     out.size = c.sizeof(out)

@@ -2,7 +2,7 @@
 from __future__ import annotations
 
 from . import _native, _types
-from ._call import Handler, c_callback, c_string, milliseconds
+from ._call import Handler, c_callback, c_string, timeout_options
 from ._future import Future, blocking
 from ._handle import NodeHandle, Subscription
 from ._native import lib
@@ -38,7 +38,7 @@ class Diagnostics:
     @blocking
     def endpoints(self, peer: str, timeout: float | None = 10) -> Future[Endpoints]:
         """Asks `peer`, which may be this node, for its `Endpoints`. Fails like a request on `ginnel.endpoints`."""
-        call = lib.ginnel_diagnostics_endpoints(self._node._checked_handle(), c_string(peer), milliseconds(timeout))
+        call = lib.ginnel_diagnostics_endpoints(self._node._checked_handle(), c_string(peer), timeout_options(timeout))
         return Future(call, _types.to_endpoints)
 
     @blocking

@@ -4,7 +4,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 
 from . import _native, _types
-from ._call import Data, Handler, c_callback, c_string, to_pair_array, to_string_array
+from ._call import Data, Handler, c_callback, c_string, tag_changes
 from ._future import Future, blocking, to_none
 from ._handle import NodeHandle, Subscription
 from ._message import Request
@@ -35,7 +35,7 @@ class Gossip:
 
         Tags persist across restarts.
         """
-        call = lib.ginnel_gossip_change_tags(self._node._checked_handle(), to_pair_array(set), to_string_array(remove))
+        call = lib.ginnel_gossip_change_tags(self._node._checked_handle(), tag_changes(set, remove))
         return Future(call, to_none)
 
     @blocking

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, closed_error, copy_data,
-                    create_handle, decode, milliseconds, to_bytes, wait_in_slices)
+                    create_handle, decode, milliseconds, new_struct, timeout_options, to_bytes, wait_in_slices)
 from ._future import Future, blocking, to_list, to_text
 from ._handle import NodeHandle, Subscription
 from ._native import lib
@@ -62,14 +62,15 @@ class Kv:
     @blocking
     def get(self, key: str, *, timeout: float | None = 10) -> Future[KvEntry | None]:
         """Returns the entry of `key`, or None if it is absent."""
-        return Future(lib.ginnel_kv_get(self._node._checked_handle(), c_string(key), milliseconds(timeout)),
+        return Future(lib.ginnel_kv_get(self._node._checked_handle(), c_string(key), timeout_options(timeout)),
                       lambda result: next(iter(_to_entries(result)), None), lambda error: error.code == Code.UNKNOWN_KEY)
 
     @blocking
     def list(self, prefix: str = "", *, after: str = "", limit: int = 0, timeout: float | None = 10) -> Future[KvEntries]:
         """Returns a sorted snapshot of the first `limit` (0: all) keys that start with `prefix` and follow `after`."""
-        return Future(lib.ginnel_kv_list(self._node._checked_handle(), c_string(prefix), c_string(after),
-                                         _unsigned("limit", limit, c.c_size_t), milliseconds(timeout)), _to_entries)
+        options = new_struct(_native.KvListOptions, after=c_string(after), limit=_unsigned("limit", limit, c.c_size_t),
+                             timeout_ms=milliseconds(timeout) or 1)
+        return Future(lib.ginnel_kv_list(self._node._checked_handle(), c_string(prefix), options), _to_entries)
 
     @blocking
     def put(self, key: str, data: Data, *, expected_revision: int | None = None, fence: int = 0,
@@ -96,7 +97,7 @@ class Kv:
 
         That result is `Code.OUTCOME_UNKNOWN` once the id is about 100,000 revisions old, or the store has moved.
         """
-        return Future(lib.ginnel_kv_new_request_id(self._node._checked_handle(), milliseconds(timeout)), to_text)
+        return Future(lib.ginnel_kv_new_request_id(self._node._checked_handle(), timeout_options(timeout)), to_text)
 
     def watch(self, prefix: str, handler: Handler[KvEntry],
               on_status: Handler[GinnelError | None] | None = None) -> Subscription:
@@ -107,7 +108,8 @@ class Kv:
         """
         callbacks = (c_callback(_native.KvEntryFn, handler, _to_entry),
                      c_callback(_native.KvStatusFn, on_status, _to_status) if on_status else _native.KvStatusFn(0))
-        handle = create_handle(lib.ginnel_kv_watch, self._node._checked_handle(), c_string(prefix), *callbacks, None)
+        handle = create_handle(lib.ginnel_kv_watch, self._node._checked_handle(), c_string(prefix), callbacks[0], None,
+                               new_struct(_native.KvWatchOptions, on_status=callbacks[1]))
         return Subscription(self._node, handle, callbacks)
 
     def open_cursor(self, prefix: str = "") -> KvCursor:

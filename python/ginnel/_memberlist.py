@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
-                    create_handle, decode, from_string_array, log_callback, milliseconds, reject_async,
-                    retired_callbacks, to_bytes, to_string_array)
+                    create_handle, decode, from_string_array, log_callback, milliseconds, new_struct, reject_async,
+                    retired_callbacks, timeout_options, to_bytes, to_string_array)
 from ._future import Future, blocking, start, to_none
 from ._handle import Subscription, SubscriptionOwner
 from ._message import Request
@@ -141,7 +141,7 @@ class Memberlist(SubscriptionOwner):
     @blocking
     def join(self, *addresses: str, timeout: float = 10) -> Future[int]:
         """Tries each `HOST[:PORT]` once and returns how many responded. Fails if none did."""
-        return Future(lib.ginnel_memberlist_join(self._handle, to_string_array(addresses), milliseconds(timeout)),
+        return Future(lib.ginnel_memberlist_join(self._handle, to_string_array(addresses), timeout_options(timeout)),
                       lambda result: result.count)
 
     def add_seed(self, address: str) -> None:
@@ -151,7 +151,7 @@ class Memberlist(SubscriptionOwner):
     @blocking
     def leave(self, timeout: float = 5) -> Future[None]:
         """Announces that this member is leaving, and waits for that to propagate."""
-        return Future(lib.ginnel_memberlist_leave(self._handle, milliseconds(timeout)), to_none)
+        return Future(lib.ginnel_memberlist_leave(self._handle, timeout_options(timeout)), to_none)
 
     def shutdown(self) -> None:
         """Stops immediately. Without a prior `leave()`, the others see a failure."""
@@ -184,7 +184,7 @@ class Memberlist(SubscriptionOwner):
     @blocking
     def send_reliable(self, name: str, data: Data, timeout: float = 10) -> Future[None]:
         """Sends a message over a stream, and waits until the member has received it."""
-        call = lib.ginnel_memberlist_send_reliable(self._handle, c_string(name), *_sized(data), milliseconds(timeout))
+        call = lib.ginnel_memberlist_send_reliable(self._handle, c_string(name), *_sized(data), timeout_options(timeout))
         return Future(call, to_none)
 
     def send_to(self, address: str, data: Data) -> None:
@@ -193,7 +193,8 @@ class Memberlist(SubscriptionOwner):
 
     def broadcast(self, data: Data, subject: str = "") -> None:
         """Queues a broadcast, which replaces a queued one with the same `subject`."""
-        check(lib.ginnel_memberlist_broadcast, self._handle, *_sized(data), c_string(subject))
+        check(lib.ginnel_memberlist_broadcast, self._handle, *_sized(data),
+              new_struct(_native.BroadcastOptions, subject=c_string(subject)))
 
     @blocking
     def ping(self, name: str) -> Future[float]:

@@ -21,10 +21,48 @@ class Options(c.Structure):
                 ("public_address", c.c_char_p), ("receive_buffer_bytes", S), ("log", LogFn), ("log_user", P)]
 
 
+class AttachOptions(c.Structure):
+    _fields_ = [("size", S), ("dir", c.c_char_p), ("loop", c.c_int), ("timeout_ms", I64), ("linger_ms", I64)]
+
+
+class ShutdownOptions(c.Structure):
+    _fields_ = [("size", S), ("linger_ms", I64), ("no_linger", c.c_int)]
+
+
 class Invitation(c.Structure):
     _fields_ = [("size", S), ("hub", c.c_int), ("uses", c.c_uint32), ("ttl_ms", I64), ("name", c.c_char_p),
                 ("tags", c.POINTER(c.c_char_p)), ("replace", c.c_char_p),
                 ("ephemeral", c.c_int), ("passphrase", c.c_char_p), ("address", c.c_char_p)]
+
+
+class AdminOptions(c.Structure):
+    _fields_ = [("size", S), ("passphrase", c.c_char_p)]
+
+
+class CancelInviteOptions(c.Structure):
+    _fields_ = [("size", S), ("passphrase", c.c_char_p), ("revoke_nodes", c.c_int)]
+
+
+class ApplyPolicyOptions(c.Structure):
+    _fields_ = [("size", S), ("passphrase", c.c_char_p), ("trial_ms", I64)]
+
+
+class RollbackPolicyOptions(c.Structure):
+    _fields_ = [("size", S), ("passphrase", c.c_char_p), ("id", c.c_char_p)]
+
+
+class AdminKeyOptions(c.Structure):
+    _fields_ = [("size", S), ("name", c.c_char_p), ("passphrase", c.c_char_p), ("root_passphrase", c.c_char_p)]
+
+
+class TagChanges(c.Structure):
+    _fields_ = [("size", S), ("set", c.POINTER(c.c_char_p)), ("remove", c.POINTER(c.c_char_p))]
+
+
+class TimeoutOptions(c.Structure):
+    """Stands for each struct whose only option is a timeout."""
+
+    _fields_ = [("size", S), ("timeout_ms", I64)]
 
 
 class Failed(c.Structure):
@@ -101,6 +139,10 @@ class KvEntry(c.Structure):
                 ("deleted", c.c_int)]
 
 
+class KvListOptions(c.Structure):
+    _fields_ = [("size", S), ("after", c.c_char_p), ("limit", S), ("timeout_ms", I64)]
+
+
 class KvWriteOptions(c.Structure):
     _fields_ = [("size", S), ("conditional", c.c_int), ("expected_revision", c.c_uint64), ("fence", c.c_uint64),
                 ("request_id", c.c_char_p), ("timeout_ms", I64)]
@@ -119,7 +161,7 @@ class Batch(c.Structure):
 
 class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
-                ("failed", c.POINTER(Failed)), ("failed_count", S), ("stream", P), ("fd", c.c_int), ("lock", P),
+                ("stream", P), ("fd", c.c_int), ("lock", P),
                 ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S),
                 ("count", S), ("unhandled", S), ("node", P), ("outbox", P), ("rtt_seconds", c.c_double)]
 
@@ -182,6 +224,22 @@ class OutboxOptions(c.Structure):
                 ("max_deliveries", c.c_uint32)]
 
 
+class DeadLetterOptions(c.Structure):
+    _fields_ = [("size", S), ("limit", S)]
+
+
+class LockOptions(c.Structure):
+    _fields_ = [("size", S), ("on_lost", LostFn), ("user", P)]
+
+
+class KvWatchOptions(c.Structure):
+    _fields_ = [("size", S), ("on_status", KvStatusFn)]
+
+
+class BroadcastOptions(c.Structure):
+    _fields_ = [("size", S), ("subject", c.c_char_p)]
+
+
 class Delegate(c.Structure):
     _fields_ = [("size", S), *HOOKS.items()]
 
@@ -203,7 +261,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_abi_version": (c.c_int, []),
     "ginnel_join": (P, [c.POINTER(Options)]),
     "ginnel_open": (P, [c.POINTER(Options)]),
-    "ginnel_attach": (P, [T, c.c_int, I64]),
+    "ginnel_attach": (P, [c.POINTER(AttachOptions)]),
     "ginnel_close": (None, [P]),
     "ginnel_id": (S, [P, P, S]),
     "ginnel_name": (S, [P, P, S]),
@@ -249,12 +307,12 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_whois_address": (c.c_int, [P, T, IdentityFn, P, E]),
     "ginnel_dial": (P, [P, T, c.c_uint16, I64]),
     "ginnel_forward": (P, [P, T, c.c_uint16, I64, P, E]),
-    "ginnel_kv_get": (P, [P, T, I64]),
-    "ginnel_kv_list": (P, [P, T, T, S, I64]),
+    "ginnel_kv_get": (P, [P, T, c.POINTER(TimeoutOptions)]),
+    "ginnel_kv_list": (P, [P, T, c.POINTER(KvListOptions)]),
     "ginnel_kv_put": (P, [P, T, T, S, c.POINTER(KvWriteOptions)]),
     "ginnel_kv_delete": (P, [P, T, c.POINTER(KvWriteOptions)]),
-    "ginnel_kv_new_request_id": (P, [P, I64]),
-    "ginnel_kv_watch": (P, [P, T, KvEntryFn, KvStatusFn, P, E]),
+    "ginnel_kv_new_request_id": (P, [P, c.POINTER(TimeoutOptions)]),
+    "ginnel_kv_watch": (P, [P, T, KvEntryFn, P, c.POINTER(KvWatchOptions), E]),
     "ginnel_kv_cursor_open": (P, [P, T, E]),
     "ginnel_kv_cursor_next": (P, [P]),
     "ginnel_kv_cursor_close": (None, [P]),
@@ -270,21 +328,21 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_metadata_watch_published": (P, [P, ValueFn, P, E]),
     "ginnel_get_master": (P, [P]),
     "ginnel_on_master": (P, [P, MasterFn, P, E]),
-    "ginnel_lock_acquire": (P, [P, T, I64, LostFn, P]),
+    "ginnel_lock_acquire": (P, [P, T, I64, c.POINTER(LockOptions)]),
     "ginnel_lock_fence": (c.c_uint64, [P]),
     "ginnel_lock_is_held": (c.c_int, [P]),
     "ginnel_lock_free": (None, [P]),
     "ginnel_diagnostics_peers": (P, [P]),
     "ginnel_diagnostics_on_path": (P, [P, PeerFn, P, E]),
     "ginnel_diagnostics_why": (P, [P, T]),
-    "ginnel_diagnostics_endpoints": (P, [P, T, I64]),
+    "ginnel_diagnostics_endpoints": (P, [P, T, c.POINTER(TimeoutOptions)]),
     "ginnel_gossip_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_gossip_on_query": (P, [P, T, RequestFn, P, E]),
     "ginnel_diagnostics_hubs": (P, [P]),
     "ginnel_gossip_members": (P, [P]),
     "ginnel_gossip_on_member": (P, [P, MemberFn, P, E]),
     "ginnel_on_connection": (P, [P, ConnectionFn, P, E]),
-    "ginnel_gossip_change_tags": (P, [P, c.POINTER(T), c.POINTER(T)]),
+    "ginnel_gossip_change_tags": (P, [P, c.POINTER(TagChanges)]),
     "ginnel_run": (None, [P]),
     "ginnel_in_callback": (c.c_int, [P]),
     "ginnel_stop": (None, [P]),
@@ -293,19 +351,19 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_poll": (c.c_int, [P, I64, E]),
     "ginnel_create": (P, [c.POINTER(Options)]),
     "ginnel_drain": (P, [P, I64]),
-    "ginnel_shutdown": (P, [P, I64]),
+    "ginnel_shutdown": (P, [P, c.POINTER(ShutdownOptions)]),
     "ginnel_admin_invite": (P, [P, c.POINTER(Invitation)]),
-    "ginnel_admin_cancel_invite": (P, [P, T, c.c_int, T]),
-    "ginnel_admin_revoke": (P, [P, T, T]),
-    "ginnel_admin_tag": (P, [P, T, c.POINTER(T), c.POINTER(T), T]),
-    "ginnel_admin_rename": (P, [P, T, T, T]),
+    "ginnel_admin_cancel_invite": (P, [P, T, c.POINTER(CancelInviteOptions)]),
+    "ginnel_admin_revoke": (P, [P, T, c.POINTER(AdminOptions)]),
+    "ginnel_admin_tag": (P, [P, T, c.POINTER(TagChanges), c.POINTER(AdminOptions)]),
+    "ginnel_admin_rename": (P, [P, T, T, c.POINTER(AdminOptions)]),
     "ginnel_check_policy": (c.c_int, [T, E]),
     "ginnel_admin_policy": (P, [P]),
     "ginnel_admin_diff_policy": (P, [P, T]),
-    "ginnel_admin_apply_policy": (P, [P, T, I64, T]),
-    "ginnel_admin_confirm_policy": (P, [P, T]),
-    "ginnel_admin_rollback_policy": (P, [P, T, T]),
-    "ginnel_admin_add_key": (P, [P, T, T, T, T]),
+    "ginnel_admin_apply_policy": (P, [P, T, c.POINTER(ApplyPolicyOptions)]),
+    "ginnel_admin_confirm_policy": (P, [P, c.POINTER(AdminOptions)]),
+    "ginnel_admin_rollback_policy": (P, [P, c.POINTER(RollbackPolicyOptions)]),
+    "ginnel_admin_add_key": (P, [P, T, c.POINTER(AdminKeyOptions)]),
     "ginnel_send_wait": (c.c_int, [P, T, T, T, S, I64, E]),
     "ginnel_publish": (c.c_int, [P, T, T, S, I64, E]),
     "ginnel_flush": (P, [P, I64]),
@@ -331,7 +389,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_future_free": (None, [P]),
     "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions)]),
     "ginnel_outbox_send": (P, [P, T, T, T, S, I64, T]),
-    "ginnel_outbox_dead_letters": (P, [P, S]),
+    "ginnel_outbox_dead_letters": (P, [P, c.POINTER(DeadLetterOptions)]),
     "ginnel_outbox_retry_dead_letter": (P, [P, T]),
     "ginnel_outbox_remove_dead_letter": (P, [P, T]),
     "ginnel_outbox_flush": (P, [P, I64]),
@@ -341,14 +399,14 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_expired_free": (None, [P, c.c_int]),
     "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
     "ginnel_memberlist_free": (None, [P]),
-    "ginnel_memberlist_join": (P, [P, c.POINTER(T), I64]),
+    "ginnel_memberlist_join": (P, [P, c.POINTER(T), c.POINTER(TimeoutOptions)]),
     "ginnel_memberlist_add_seed": (c.c_int, [P, T, E]),
-    "ginnel_memberlist_leave": (P, [P, I64]),
+    "ginnel_memberlist_leave": (P, [P, c.POINTER(TimeoutOptions)]),
     "ginnel_memberlist_update_node": (c.c_int, [P, T, S, E]),
     "ginnel_memberlist_send_best_effort": (c.c_int, [P, T, T, S, E]),
-    "ginnel_memberlist_send_reliable": (P, [P, T, T, S, I64]),
+    "ginnel_memberlist_send_reliable": (P, [P, T, T, S, c.POINTER(TimeoutOptions)]),
     "ginnel_memberlist_send_to": (c.c_int, [P, T, T, S, E]),
-    "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, T, E]),
+    "ginnel_memberlist_broadcast": (c.c_int, [P, T, S, c.POINTER(BroadcastOptions), E]),
     "ginnel_memberlist_ping": (P, [P, T]),
     "ginnel_memberlist_query": (P, [P, T, T, S, c.POINTER(QueryOptions)]),
     "ginnel_memberlist_on_query": (P, [P, T, RequestFn, P, E]),
@@ -365,7 +423,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_memberlist_key_ring": (c.c_int, [P, DataFn, P, E]),
     "ginnel_memberlist_require_encryption": (c.c_int, [P, c.c_int, c.c_int, E]),
 }
-ABI_VERSION = 3
+ABI_VERSION = 4
 SOCKET_PATH_SIZE = 108
 
 
@@ -373,7 +431,7 @@ def _find_library() -> str:
     override = os.environ.get("GINNEL_LIBRARY")
     if override:
         return override
-    name = "libginnel.dll" if os.name == "nt" else "libginnel.so.3"
+    name = "libginnel.dll" if os.name == "nt" else f"libginnel.so.{ABI_VERSION}"
     bundled = os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
     return bundled if os.path.exists(bundled) else ctypes.util.find_library("ginnel") or name
 
@@ -384,11 +442,11 @@ def _load_library() -> c.CDLL:
     except OSError as error:
         raise ImportError(f"cannot load libginnel: {error}. It requires OpenSSL 3, libsodium, ISA-L, RE2, SQLite "
                           "and toml++; set GINNEL_LIBRARY to load it from another path") from error
+    if library.ginnel_abi_version() != ABI_VERSION:
+        raise ImportError(f"libginnel has ABI version {library.ginnel_abi_version()}, expected {ABI_VERSION}")
     for name, (result, arguments) in SIGNATURES.items():
         function = getattr(library, name)
         function.restype, function.argtypes = result, arguments
-    if library.ginnel_abi_version() != ABI_VERSION:
-        raise ImportError(f"libginnel has ABI version {library.ginnel_abi_version()}, expected {ABI_VERSION}")
     return library
 
 

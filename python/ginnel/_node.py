@@ -14,8 +14,8 @@ from typing import Any
 from . import _native, _socket, _types
 from ._admin import Admin
 from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
-                    c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds, reject_async,
-                    retired_callbacks, to_bytes, to_string_array)
+                    c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds, new_struct,
+                    reject_async, retired_callbacks, to_bytes, to_string_array)
 from ._diagnostics import Diagnostics
 from ._future import Future, ThreadFuture, blocking, to_none
 from ._gossip import Gossip
@@ -128,7 +128,9 @@ class Node(NodeHandle):
         `dir` is the daemon's state directory, with the same default as the CLI. Fails with
         `Code.NOT_RUNNING` if it has not started within `timeout` (None: no limit).
         """
-        return cls._adopt(lib.ginnel_attach(c_string(dir), int(external), milliseconds(timeout)), external, linger)
+        options = new_struct(_native.AttachOptions, dir=c_string(dir), loop=external, timeout_ms=milliseconds(timeout),
+                             linger_ms=max(1, milliseconds(linger)))
+        return cls._adopt(lib.ginnel_attach(options), external, linger)
 
     @classmethod
     def _start(cls, function: CFunction, name: str | None, dir: StrPath | None, listen: str | None, external: bool,
@@ -187,7 +189,8 @@ class Node(NodeHandle):
             return result.count
 
         linger = self._linger if linger is None else linger
-        call = lib.ginnel_shutdown(handle, milliseconds(linger))
+        linger_ms = milliseconds(linger)
+        call = lib.ginnel_shutdown(handle, new_struct(_native.ShutdownOptions, linger_ms=linger_ms, no_linger=linger_ms == 0))
         return ThreadFuture(call, finish, _warn_undelivered, tolerate=lambda _: True, linger=linger)
 
     def _mark_closed(self, in_background: bool = False) -> None:
@@ -463,7 +466,8 @@ class Node(NodeHandle):
         stalled. With a `timeout` of 0, fails with `Code.WOULD_BLOCK` if the lock is held.
         """
         lost = lost_callback(on_lost)
-        call = lib.ginnel_lock_acquire(self._checked_handle(), c_string(name), milliseconds(timeout), lost, None)
+        call = lib.ginnel_lock_acquire(self._checked_handle(), c_string(name), milliseconds(timeout),
+                                       new_struct(_native.LockOptions, on_lost=lost))
         return Future(call, lambda result: Lock(result.lock, name, lost))
 
     @property

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, decode, milliseconds,
-                    reject_async, retired_callbacks, to_bytes)
+                    new_struct, reject_async, retired_callbacks, to_bytes)
 from ._future import Future, ThreadFuture, blocking, to_list, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
@@ -110,7 +110,9 @@ class Outbox:
     @blocking
     def dead_letters(self, limit: int = 100) -> Future[list[DeadLetter]]:
         """Returns the oldest dead letters, up to `limit`."""
-        return Future(lib.ginnel_outbox_dead_letters(self._handle, limit),
+        if limit <= 0:
+            raise ValueError("limit must be positive")
+        return Future(lib.ginnel_outbox_dead_letters(self._handle, new_struct(_native.DeadLetterOptions, limit=limit)),
                       to_list(c.POINTER(_native.DeadLetter), _to_dead_letter))
 
     @blocking

@@ -211,9 +211,10 @@ def to_undelivered(view: Any) -> Undelivered:
 
 
 def to_failures(result: Any) -> list[Failed]:
-    if result.error and not result.failed_count:  # the call itself is invalid
+    if result.error and not result.item_count:  # the call itself is invalid
         raise GinnelError._from_c(result.error[0])
-    return [Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in result.failed[:result.failed_count]]
+    items = to_list(c.POINTER(_native.Failed), lambda view: view[0])(result)
+    return [Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in items]
 
 
 def to_endpoints(result: Any) -> Endpoints:

@@ -64,7 +64,7 @@ TEST_F(SimulatedMessaging, CloseReportsEveryMessageThatDidNotArrive) {
   });
   for (int i = 0; i < 900; ++i) a_.send("b", "count", std::to_string(i) + kilobyte_).value();
   EXPECT_EQ(a_.flush(1s).get().error().code, Errc::kTimeout);
-  const CloseReport report = a_.close(1s).value();
+  const CloseReport report = a_.close({.linger = 1s}).value();
   EXPECT_EQ(report.undelivered, reported);
   EXPECT_LT(received_, 900u);
   EXPECT_LT(reported, 900u);

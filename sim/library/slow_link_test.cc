@@ -37,7 +37,7 @@ class SlowLink : public ::testing::TestWithParam<std::uint64_t> {
   void watch() {
     watches_.push_back(a_.kv().watch(
         "db/", [this](const KvEntry&) { ++seen_; },
-        [this](const Result<void, Error>& status) { interruptions_ += !status; }));
+        {.on_status = [this](const Result<void, Error>& status) { interruptions_ += !status; }}));
   }
 
   sim::Network net_;

@@ -83,7 +83,7 @@ TEST_F(SimulatedStreams, CloseLingersForADroppedHandle) {
   writer_->finish().value();
   writer_.reset();
   EXPECT_EQ(flush(1s), "E_TIMEOUT");
-  EXPECT_EQ(a_.close(60s).value().undelivered, 0u);
+  EXPECT_EQ(a_.close({.linger = 60s}).value().undelivered, 0u);
   EXPECT_EQ(read_to_end(), "EOF");
   EXPECT_EQ(read_, written_);
 }
@@ -101,7 +101,7 @@ TEST_F(SimulatedStreams, ExpiredLingerIsReportedAtBothEnds) {
   set_links({.rtt = 20ms, .bits_per_second = 1'000'000});
   write(900'000);
   writer_->finish().value();
-  EXPECT_EQ(a_.close(1s).value().undelivered, 1u);
+  EXPECT_EQ(a_.close({.linger = 1s}).value().undelivered, 1u);
   EXPECT_EQ(read_to_end(), "E_UNREACHABLE");
   EXPECT_LT(read_, written_);
 }

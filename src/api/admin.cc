@@ -32,19 +32,20 @@ Future<Result<std::string, Error>> Admin::invite(const Invitation& invitation) {
   });
 }
 
-Future<Result<void, Error>> Admin::cancel_invite(std::string_view token, bool revoke_nodes) {
-  return admin_change(backend_,
-                      {AdminRequest::CancelInvite{std::string(token), revoke_nodes}, passphrase_});
+Future<Result<void, Error>> Admin::cancel_invite(std::string_view token,
+                                                 const CancelInviteOptions& options) {
+  return admin_change(
+      backend_,
+      {AdminRequest::CancelInvite{std::string(token), options.revoke_nodes}, passphrase_});
 }
 
 Future<Result<void, Error>> Admin::revoke(std::string_view peer) {
   return admin_change(backend_, {AdminRequest::Revoke{std::string(peer)}, passphrase_});
 }
 
-Future<Result<void, Error>> Admin::tag(std::string_view peer,
-                                       const std::map<std::string, std::string>& set,
-                                       const std::vector<std::string>& del) {
-  return admin_change(backend_, {AdminRequest::Tag{std::string(peer), set, del}, passphrase_});
+Future<Result<void, Error>> Admin::tag(std::string_view peer, const TagChanges& changes) {
+  return admin_change(
+      backend_, {AdminRequest::Tag{std::string(peer), changes.set, changes.remove}, passphrase_});
 }
 
 Future<Result<void, Error>> Admin::rename(std::string_view peer, std::string_view name) {
@@ -60,16 +61,18 @@ Future<Result<std::string, Error>> Admin::diff_policy(std::string_view toml) {
   return admin_text(backend_, {AdminRequest::DiffPolicy{std::string(toml)}});
 }
 
-Future<Result<void, Error>> Admin::apply_policy(std::string_view toml, std::chrono::seconds trial) {
-  return admin_change(backend_, {AdminRequest::ApplyPolicy{std::string(toml), trial}, passphrase_});
+Future<Result<void, Error>> Admin::apply_policy(std::string_view toml,
+                                                const ApplyPolicyOptions& options) {
+  return admin_change(backend_,
+                      {AdminRequest::ApplyPolicy{std::string(toml), options.trial}, passphrase_});
 }
 
 Future<Result<void, Error>> Admin::confirm_policy() {
   return admin_change(backend_, {AdminRequest::ConfirmPolicy{}, passphrase_});
 }
 
-Future<Result<void, Error>> Admin::rollback_policy(std::string_view id) {
-  return admin_change(backend_, {AdminRequest::RollbackPolicy{std::string(id)}, passphrase_});
+Future<Result<void, Error>> Admin::rollback_policy(const RollbackPolicyOptions& options) {
+  return admin_change(backend_, {AdminRequest::RollbackPolicy{options.id}, passphrase_});
 }
 
 Future<Result<void, Error>> Admin::add_key(std::string_view root_key_file,

@@ -627,7 +627,7 @@ TEST_F(MetadataTest, PutAndEraseNotifyPrefixWatchers) {
   ASSERT_TRUE(node_->metadata().put("shape", "round").get());
   EXPECT_EQ(node_->metadata().get("color").value()->text(), "blue");
   EXPECT_EQ(node_->metadata().get("color").value()->writer, "solo");
-  EXPECT_EQ(node_->metadata().keys().value(), (std::vector<std::string>{"color", "shape"}));
+  EXPECT_EQ(node_->metadata().keys("").value(), (std::vector<std::string>{"color", "shape"}));
   ASSERT_TRUE(node_->metadata().erase("color").get());
   EXPECT_FALSE(node_->metadata().get("color").value());
   EXPECT_EQ(changes, (std::vector<std::string>{"color=blue", "color deleted"}));
@@ -640,7 +640,7 @@ TEST_F(MetadataTest, PublishedValueHasNoKey) {
   EXPECT_FALSE(node_->metadata().read().value());
   ASSERT_TRUE(node_->metadata().publish("one").get());
   EXPECT_EQ(node_->metadata().read().value()->text(), "one");
-  EXPECT_TRUE(node_->metadata().keys().value().empty());
+  EXPECT_TRUE(node_->metadata().keys("").value().empty());
   watch.cancel();
   ASSERT_TRUE(node_->metadata().publish("two").get());
   EXPECT_EQ(changes, (std::vector<std::string>{"one"}));
@@ -656,7 +656,7 @@ TEST_F(MetadataTest, InvalidWritesReturnErrors) {
   ASSERT_TRUE(node_->close().get());
   EXPECT_EQ(node_->metadata().put("k", "x").get().error().code, Errc::kClosed);
   EXPECT_EQ(node_->metadata().get("k").get().error().code, Errc::kClosed);
-  EXPECT_EQ(node_->metadata().keys().get().error().code, Errc::kClosed);
+  EXPECT_EQ(node_->metadata().keys("").get().error().code, Errc::kClosed);
 }
 
 TEST_F(MetadataTest, WatchStartsWithCurrentValues) {

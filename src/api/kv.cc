@@ -113,9 +113,9 @@ void KvCursor::close() {
 }
 
 Future<Result<std::optional<KvEntry>, Error>> Kv::get(std::string_view key,
-                                                      Nanoseconds timeout) const {
+                                                      const KvReadOptions& options) const {
   return start_kv<std::optional<KvEntry>>(
-      backend_, kv::Get{std::string(key)}, timeout, [](kv::Response response) {
+      backend_, kv::Get{std::string(key)}, options.timeout, [](kv::Response response) {
         KvEntries found = to_entries(std::move(response));
         return found.entries.empty() ? std::nullopt
                                      : std::optional(std::move(found.entries.front()));
@@ -144,8 +144,8 @@ Future<Result<std::uint64_t, Error>> Kv::erase(std::string_view key,
   return start_write(backend_, key, std::nullopt, options);
 }
 
-Future<Result<std::string, Error>> Kv::new_request_id(Nanoseconds timeout) const {
-  return start_kv<std::string>(backend_, kv::Probe(), timeout,
+Future<Result<std::string, Error>> Kv::new_request_id(const KvReadOptions& options) const {
+  return start_kv<std::string>(backend_, kv::Probe(), options.timeout,
                                [](kv::Response response) { return response.detail; });
 }
 
@@ -156,12 +156,13 @@ KvCursor Kv::open_cursor(std::string_view prefix) {
 }
 
 Subscription Kv::watch(std::string_view prefix, std::function<void(const KvEntry&)> handler,
-                       std::function<void(const Result<void, Error>&)> on_status) {
+                       const KvWatchOptions& options) {
   if (!backend_ || backend_->executor()->is_muted()) return Subscription(api::node_closed_error());
   if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
   if (auto valid = kv::validate(kv::Scan{std::string(prefix)}); !valid)
     return Subscription(valid.error());
   const auto& executor = backend_->executor();
+  auto on_status = options.on_status;
   if (!on_status) {
     on_status = [executor](const Result<void, Error>& status) {
       if (!status) executor->warn("a key-value watch is interrupted: " + status.error().text);

@@ -125,7 +125,7 @@ Node::~Node() {
   }
 }
 
-Future<Result<CloseReport, Error>> Node::close(std::optional<std::chrono::nanoseconds> linger) {
+Future<Result<CloseReport, Error>> Node::close(const CloseOptions& options) {
   const auto backend = impl_;
   const auto run = [backend] {
     const std::size_t undelivered = backend->close().count;
@@ -136,7 +136,7 @@ Future<Result<CloseReport, Error>> Node::close(std::optional<std::chrono::nanose
       return done(Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
                              "call stop(), and close the node when run() returns"}));
     }
-    if (backend->executor()->is_forked() || !backend->begin_close(linger, token))
+    if (backend->executor()->is_forked() || !backend->begin_close(options.linger, token))
       return done(Fail(api::node_closed_error()));
     token->set_thread(backend->executor()->spawn(api::blocking_task(run, done, token)));
   });

@@ -21,7 +21,7 @@ class Attachment {
                                         Loop loop = Loop::kManaged);
   Attachment(Attachment&&) = default;
   // Does not linger or warn: each command flushes and reports its own messages.
-  ~Attachment() { (void)node_.close(0ns).get(); }
+  ~Attachment() { (void)node_.close({.linger = 0ns}).get(); }
 
   Node& node() { return node_; }
 

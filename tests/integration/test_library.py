@@ -74,7 +74,7 @@ def test_daemon_restart(start_suite):
     start_suite("attached", "Restart").result()
 
 
-def attach(daemon, stack, version=4):
+def attach(daemon, stack, version=5):
     """Returns the socket and the daemon's response to the upgrade."""
     client = stack.enter_context(socket.socket(socket.AF_UNIX))
     client.settimeout(TIMEOUT)
@@ -229,6 +229,6 @@ def test_violation_ends_the_connection(shared_hub, exit_stack, name):
 
 
 def test_rejections_have_their_own_errors(shared_hub, exit_stack):
-    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=1)[1]
+    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=4)[1]
     responses = [attach(shared_hub, exit_stack)[1] for _ in range(129)]
     assert responses[127].startswith(b"HTTP/1.1 101") and b"E_LIMIT" in responses[128]

@@ -87,7 +87,7 @@ alice$ ginnel ping bob --until-direct   # after a moment
 alice$ touch done && test -s pause      # after a moment
 """
 LIBRARIES = f"""
-bob$ {APT} install ./libginnel3_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
+bob$ {APT} install ./libginnel4_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
 bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --build b
 bob$ ginnel sub chat -n 2   # until ^C
 carol chat hello
@@ -96,7 +96,7 @@ bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec python3 my.py   #
 bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec b/my_program    # until ^C
 """
 REMOVE = f"""
-bob$ kill $(cat pids); {APT} purge libginnel3 && {APT} remove ginnel
+bob$ kill $(cat pids); {APT} purge libginnel4 && {APT} remove ginnel
 bob$ {NO_DAEMON} && {HOST_STATE} | diff before -
 bob$ ! {FIND_LEFTOVERS} | grep -e ^/usr -e ^/run/ginnel
 """

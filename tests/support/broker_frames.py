@@ -8,7 +8,7 @@ NOT_DURABLE = bytes(33)  # an empty wire::Durable, and no stall timeout
 
 
 def upgrade(connection):
-    body = json.dumps({"version": 4})
+    body = json.dumps({"version": 5})
     connection.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     assert connection.recv(4096).startswith(b"HTTP/1.1 101")
     return connection

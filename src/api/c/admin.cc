@@ -19,7 +19,12 @@ std::optional<Invitation> to_invitation(const ginnel_invitation& from) {
 }
 
 Admin admin_of(ginnel_node* node, const char* passphrase) {
-  return node->node.admin(text_or_empty(passphrase));
+  return node->node.admin({.passphrase = text_or_empty(passphrase)});
+}
+
+// Throws if `options` is invalid.
+Admin admin_of(ginnel_node* node, const ginnel_admin_options* options) {
+  return admin_of(node, read_struct(options).value().passphrase);
 }
 
 }  // namespace
@@ -30,36 +35,38 @@ using namespace ginnel::c;
 extern "C" {
 
 ginnel_future* ginnel_admin_invite(ginnel_node* node, const ginnel_invitation* invitation) {
-  ginnel_invitation from{};
-  const bool is_valid = !invitation || copy_versioned_struct(invitation, sizeof from.size, from);
+  const auto from = read_struct(invitation);
   return start_future(
-      node && is_valid,
-      [&] { return admin_of(node, from.passphrase).invite(to_invitation(from).value()); },
+      node && from,
+      [&] { return admin_of(node, from->passphrase).invite(to_invitation(*from).value()); },
       present_text);
 }
 
-ginnel_future* ginnel_admin_cancel_invite(ginnel_node* node, const char* token, int revoke_nodes,
-                                          const char* passphrase) {
-  return start_future(node && token, [&] {
-    return admin_of(node, passphrase).cancel_invite(token, revoke_nodes != 0);
+ginnel_future* ginnel_admin_cancel_invite(ginnel_node* node, const char* token,
+                                          const ginnel_cancel_invite_options* options) {
+  const auto from = read_struct(options);
+  return start_future(node && token && from, [&] {
+    return admin_of(node, from->passphrase)
+        .cancel_invite(token, {.revoke_nodes = from->revoke_nodes != 0});
   });
 }
 
-ginnel_future* ginnel_admin_revoke(ginnel_node* node, const char* peer, const char* passphrase) {
-  return start_future(node && peer, [&] { return admin_of(node, passphrase).revoke(peer); });
+ginnel_future* ginnel_admin_revoke(ginnel_node* node, const char* peer,
+                                   const ginnel_admin_options* options) {
+  return start_future(node && peer, [&] { return admin_of(node, options).revoke(peer); });
 }
 
-ginnel_future* ginnel_admin_tag(ginnel_node* node, const char* peer, const char* const* set,
-                                const char* const* del, const char* passphrase) {
-  return start_future(node && peer, [&] {
-    return admin_of(node, passphrase).tag(peer, to_tag_map(set).value(), to_strings(del));
-  });
+ginnel_future* ginnel_admin_tag(ginnel_node* node, const char* peer,
+                                const ginnel_tag_changes* changes,
+                                const ginnel_admin_options* options) {
+  return start_future(node && peer,
+                      [&] { return admin_of(node, options).tag(peer, to_tag_changes(changes)); });
 }
 
 ginnel_future* ginnel_admin_rename(ginnel_node* node, const char* peer, const char* name,
-                                   const char* passphrase) {
+                                   const ginnel_admin_options* options) {
   return start_future(node && peer && name,
-                      [&] { return admin_of(node, passphrase).rename(peer, name); });
+                      [&] { return admin_of(node, options).rename(peer, name); });
 }
 
 int ginnel_check_policy(const char* toml, ginnel_error* error) {
@@ -75,33 +82,35 @@ ginnel_future* ginnel_admin_diff_policy(ginnel_node* node, const char* toml) {
       node && toml, [&] { return node->node.admin().diff_policy(toml); }, present_text);
 }
 
-ginnel_future* ginnel_admin_apply_policy(ginnel_node* node, const char* toml, int64_t trial_ms,
-                                         const char* passphrase) {
-  return start_future(node && toml && trial_ms >= 0, [&] {
-    return admin_of(node, passphrase)
-        .apply_policy(toml,
-                      std::chrono::ceil<std::chrono::seconds>(std::chrono::milliseconds(trial_ms)));
+ginnel_future* ginnel_admin_apply_policy(ginnel_node* node, const char* toml,
+                                         const ginnel_apply_policy_options* options) {
+  const auto from = read_struct(options);
+  return start_future(node && toml && from && from->trial_ms >= 0, [&] {
+    const auto trial = std::chrono::ceil<std::chrono::seconds>(to_timeout(from->trial_ms));
+    return admin_of(node, from->passphrase).apply_policy(toml, {.trial = trial});
   });
 }
 
-ginnel_future* ginnel_admin_confirm_policy(ginnel_node* node, const char* passphrase) {
-  return start_future(node, [&] { return admin_of(node, passphrase).confirm_policy(); });
+ginnel_future* ginnel_admin_confirm_policy(ginnel_node* node, const ginnel_admin_options* options) {
+  return start_future(node, [&] { return admin_of(node, options).confirm_policy(); });
 }
 
-ginnel_future* ginnel_admin_rollback_policy(ginnel_node* node, const char* id,
-                                            const char* passphrase) {
-  return start_future(
-      node, [&] { return admin_of(node, passphrase).rollback_policy(text_or_empty(id)); });
+ginnel_future* ginnel_admin_rollback_policy(ginnel_node* node,
+                                            const ginnel_rollback_policy_options* options) {
+  const auto from = read_struct(options);
+  return start_future(node && from, [&] {
+    return admin_of(node, from->passphrase).rollback_policy({.id = text_or_empty(from->id)});
+  });
 }
 
 ginnel_future* ginnel_admin_add_key(ginnel_node* node, const char* root_key_file,
-                                    const char* root_passphrase, const char* name,
-                                    const char* passphrase) {
-  return start_future(node && root_key_file, [&] {
+                                    const ginnel_admin_key_options* options) {
+  const auto from = read_struct(options);
+  return start_future(node && root_key_file && from, [&] {
     return node->node.admin().add_key(root_key_file,
-                                      {.name = text_or_empty(name),
-                                       .passphrase = text_or_empty(passphrase),
-                                       .root_passphrase = text_or_empty(root_passphrase)});
+                                      {.name = text_or_empty(from->name),
+                                       .passphrase = text_or_empty(from->passphrase),
+                                       .root_passphrase = text_or_empty(from->root_passphrase)});
   });
 }
 

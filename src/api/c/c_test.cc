@@ -24,6 +24,7 @@ class CAbiTest : public ::testing::Test {
   const ginnel::io::TemporaryDirectory temporary_;
   const std::string dir_ = temporary_.path().string();
   ginnel_options options_ = GINNEL_OPTIONS_INIT;
+  ginnel_attach_options attach_{sizeof attach_, dir_.c_str(), GINNEL_LOOP_MANAGED, 0, 0};
   ginnel_error error_ = GINNEL_ERROR_INIT;
 };
 
@@ -36,14 +37,14 @@ TEST_F(CAbiTest, OpenFailsWithoutIdentity) {
 }
 
 TEST_F(CAbiTest, AttachFailsWithoutDaemon) {
-  EXPECT_EQ(ginnel_await_node(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0), &error_),
-            nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_attach(&attach_), &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_NOT_RUNNING);
 }
 
 #ifndef _WIN32  // there is no daemon to wait for
 TEST_F(CAbiTest, WaitForTheDaemonCanBeCanceled) {
-  ginnel_future* const attaching = ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, -1);
+  attach_.timeout_ms = -1;
+  ginnel_future* const attaching = ginnel_attach(&attach_);
   ginnel_future_cancel(attaching);
   EXPECT_EQ(ginnel_await_node(attaching, &error_), nullptr);
   EXPECT_EQ(error_.code, GINNEL_E_CANCELLED);
@@ -52,8 +53,7 @@ TEST_F(CAbiTest, WaitForTheDaemonCanBeCanceled) {
 
 TEST_F(CAbiTest, ErrorArgumentMayBeNull) {
   EXPECT_EQ(ginnel_await_node(ginnel_open(&options_), nullptr), nullptr);
-  EXPECT_EQ(ginnel_await_node(ginnel_attach(dir_.c_str(), GINNEL_LOOP_MANAGED, 0), nullptr),
-            nullptr);
+  EXPECT_EQ(ginnel_await_node(ginnel_attach(&attach_), nullptr), nullptr);
 }
 
 // Simulates an older ginnel_options that ends before timeout_ms.
@@ -144,7 +144,7 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
                          &error_),
             GINNEL_OK);
   EXPECT_EQ(ginnel_await(ginnel_outbox_flush(outbox, 60'000), &error_), GINNEL_OK);
-  ginnel_future* future = ginnel_outbox_dead_letters(outbox, 10);
+  ginnel_future* future = ginnel_outbox_dead_letters(outbox, nullptr);
   const ginnel_result* result = ginnel_future_wait(future, 60'000);
   ASSERT_EQ(result->item_count, 1u);
   EXPECT_STREQ(static_cast<const ginnel_dead_letter*>(result->items[0])->id, "17");
@@ -175,7 +175,7 @@ TEST_F(CAbiTest, KvDefaultsAndInvalidArguments) {
   EXPECT_EQ(code_of(ginnel_kv_put(node, "k", "v", 1, &write)), GINNEL_OK);
   EXPECT_EQ(code_of(ginnel_kv_delete(node, "k", &write)), GINNEL_E_CONFLICT);
 
-  ginnel_future* const list = ginnel_kv_list(node, nullptr, nullptr, 0, -1);
+  ginnel_future* const list = ginnel_kv_list(node, nullptr, nullptr);
   const ginnel_result* const listed = ginnel_future_wait(list, -1);
   ASSERT_EQ(listed->item_count, 1u);
   EXPECT_STREQ(static_cast<const ginnel_kv_entry*>(listed->items[0])->key, "k");
@@ -298,7 +298,8 @@ TEST_F(CAbiLifetime, ResultOfAFutureGoesOnlyToItsFirstCallback) {
 
 TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
   free_in_next_callback<ginnel_node, ginnel_close>(node_);
-  EXPECT_EQ(ginnel_await(ginnel_shutdown(node_, 60'000), nullptr), GINNEL_OK);
+  const ginnel_shutdown_options patient{sizeof patient, 60'000, 0};
+  EXPECT_EQ(ginnel_await(ginnel_shutdown(node_, &patient), nullptr), GINNEL_OK);
   node_ = nullptr;
 }
 
@@ -312,10 +313,9 @@ TEST(CAbi, RejectsNullNode) {
   EXPECT_EQ(ginnel_await(ginnel_diagnostics_hubs(nullptr), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_metadata_put(nullptr, "color", "red", 3), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_metadata_read(nullptr), &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_await(ginnel_gossip_change_tags(nullptr, nullptr, nullptr), &error),
-            GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_await(ginnel_gossip_change_tags(nullptr, nullptr), &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_await(ginnel_get_master(nullptr), &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr, nullptr), nullptr);
+  EXPECT_EQ(ginnel_lock_acquire(nullptr, "backup", 0, nullptr), nullptr);
   EXPECT_EQ(ginnel_lock_fence(nullptr), 0u);
   ginnel_lock_free(nullptr);
   ginnel_close(nullptr);

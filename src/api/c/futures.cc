@@ -27,12 +27,11 @@ const ginnel_result& wait_for_result(ginnel_future* future) {
 }  // namespace
 
 void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t) {
-  auto& entries = view.keep(std::vector<ginnel_failed>());
-  for (const auto& [peer, error] : view.keep(std::move(failures)))
-    entries.push_back({sizeof(ginnel_failed), peer.c_str(), &view.keep(to_c_error(error))});
-  view.failed = entries.data();
-  view.failed_count = entries.size();
-  if (!entries.empty()) view.error = entries.front().error;
+  for (const auto& [peer, error] : view.keep(std::move(failures))) {
+    const ginnel_error* const reason = &view.keep(to_c_error(error));
+    view.add(ginnel_failed{sizeof(ginnel_failed), peer.c_str(), reason});
+    if (!view.error) view.error = reason;
+  }
 }
 
 }  // namespace ginnel::c

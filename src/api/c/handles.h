@@ -93,11 +93,30 @@ bool copy_versioned_struct(const Struct* from, std::size_t min_size, Struct& out
   return true;
 }
 
+// Copies a struct that starts with its size, as compiled by the caller. Fields that an older caller
+// lacks are zero, as are all if `from` is null. Returns nullopt if the size is invalid, or if a
+// newer caller has set a field that this version does not know.
+template <class Struct>
+std::optional<Struct> read_struct(const Struct* from) {
+  Struct out{};
+  if (from && !copy_versioned_struct(from, sizeof from->size, out)) return std::nullopt;
+  return out;
+}
+
 inline const char* text_or_empty(const char* text) { return text ? text : ""; }
 inline std::span<const std::byte> to_span(const void* data, std::size_t size) {
   return {static_cast<const std::byte*>(data), data ? size : 0};
 }
 std::chrono::nanoseconds to_timeout(std::int64_t milliseconds);
+// Returns the default `Options`, with the `timeout_ms` of `from` unless that is 0. Throws if `from`
+// is invalid.
+template <class Options>
+Options with_timeout(const auto* from) {
+  Options out;
+  const std::int64_t timeout_ms = read_struct(from).value().timeout_ms;
+  if (timeout_ms != 0) out.timeout = to_timeout(timeout_ms);
+  return out;
+}
 // Copies at most `size` bytes including the NUL and returns the full length, like snprintf.
 std::size_t copy_text(const std::string& text, char* out, std::size_t size);
 
@@ -110,6 +129,8 @@ std::function<void(const Request&)> to_request_handler(ginnel_request_fn handler
 LogHandler to_log_handler(ginnel_log_fn log, void* user);
 // `pairs` is NULL, or name, value, ..., NULL. Returns nullopt if a value is missing.
 std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* pairs);
+// Throws if `changes` is invalid.
+TagChanges to_tag_changes(const ginnel_tag_changes* changes);
 
 // Calls `function`, which returns a Result, and passes its value to `consume` if that is given.
 template <class Function, class... Consume>

@@ -39,10 +39,6 @@ void present_entries(ResultView& view, const KvEntries& batch) {
   for (const KvEntry& entry : batch.entries) view.add(to_c_entry(entry));
 }
 
-bool copy_write_options(const ginnel_kv_write_options* from, ginnel_kv_write_options& out) {
-  return !from || copy_versioned_struct(from, sizeof out, out);
-}
-
 KvWriteOptions to_write_options(const ginnel_kv_write_options& options) {
   KvWriteOptions out{.fence = options.fence, .request_id = text_or_empty(options.request_id)};
   if (options.conditional != 0 || options.expected_revision != 0)
@@ -58,55 +54,62 @@ using namespace ginnel::c;
 
 extern "C" {
 
-ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key, int64_t timeout_ms) {
+ginnel_future* ginnel_kv_get(ginnel_node* node, const char* key,
+                             const ginnel_kv_read_options* options) {
   return start_future(
-      node && key, [&] { return node->node.kv().get(key, to_timeout(timeout_ms)); }, present_entry);
+      node && key,
+      [&] { return node->node.kv().get(key, with_timeout<ginnel::KvReadOptions>(options)); },
+      present_entry);
 }
 
-ginnel_future* ginnel_kv_list(ginnel_node* node, const char* prefix, const char* after,
-                              size_t limit, int64_t timeout_ms) {
-  return start_future(
-      node,
-      [&] {
-        return node->node.kv().list(text_or_empty(prefix),
-                                    {text_or_empty(after), limit, to_timeout(timeout_ms)});
-      },
-      present_entries);
+ginnel_future* ginnel_kv_list(ginnel_node* node, const char* prefix,
+                              const ginnel_kv_list_options* options) {
+  const auto from = read_struct(options);
+  const auto list = [&] {
+    ginnel::KvListOptions to{.after = text_or_empty(from->after), .limit = from->limit};
+    if (from->timeout_ms != 0) to.timeout = to_timeout(from->timeout_ms);
+    return node->node.kv().list(text_or_empty(prefix), to);
+  };
+  return start_future(node && from, list, present_entries);
 }
 
 ginnel_future* ginnel_kv_put(ginnel_node* node, const char* key, const void* data, size_t size,
                              const ginnel_kv_write_options* options) {
-  ginnel_kv_write_options copy{};
+  const auto from = read_struct(options);
   return start_future(
-      node && key && (data || size == 0) && copy_write_options(options, copy),
-      [&] { return node->node.kv().put(key, to_span(data, size), to_write_options(copy)); },
+      node && key && (data || size == 0) && from,
+      [&] { return node->node.kv().put(key, to_span(data, size), to_write_options(*from)); },
       present_revision);
 }
 
 ginnel_future* ginnel_kv_delete(ginnel_node* node, const char* key,
                                 const ginnel_kv_write_options* options) {
-  ginnel_kv_write_options copy{};
+  const auto from = read_struct(options);
   return start_future(
-      node && key && copy_write_options(options, copy),
-      [&] { return node->node.kv().erase(key, to_write_options(copy)); }, present_revision);
+      node && key && from, [&] { return node->node.kv().erase(key, to_write_options(*from)); },
+      present_revision);
 }
 
-ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, int64_t timeout_ms) {
+ginnel_future* ginnel_kv_new_request_id(ginnel_node* node, const ginnel_kv_read_options* options) {
   return start_future(
-      node, [&] { return node->node.kv().new_request_id(to_timeout(timeout_ms)); }, present_text);
+      node,
+      [&] { return node->node.kv().new_request_id(with_timeout<ginnel::KvReadOptions>(options)); },
+      present_text);
 }
 
 ginnel_subscription* ginnel_kv_watch(ginnel_node* node, const char* prefix,
-                                     ginnel_kv_entry_fn handler, ginnel_kv_status_fn on_status,
-                                     void* user, ginnel_error* error) {
-  return subscribe(node && handler, error, [&] {
+                                     ginnel_kv_entry_fn handler, void* user,
+                                     const ginnel_kv_watch_options* options, ginnel_error* error) {
+  const auto from = read_struct(options);
+  return subscribe(node && handler && from, error, [&] {
+    const ginnel_kv_status_fn on_status = from->on_status;
     const std::function report = [=](const ginnel::Result<void, ginnel::Error>& status) {
       if (status) return on_status(user, nullptr);
       const ginnel_error view = to_c_error(status.error());
       on_status(user, &view);
     };
     return node->node.kv().watch(text_or_empty(prefix), report_entry(handler, user),
-                                 on_status ? report : nullptr);
+                                 {.on_status = on_status ? report : nullptr});
   });
 }
 

@@ -47,11 +47,13 @@ ginnel_subscription* ginnel_on_master(ginnel_node* node, ginnel_master_fn handle
 }
 
 ginnel_future* ginnel_lock_acquire(ginnel_node* node, const char* name, int64_t timeout_ms,
-                                   ginnel_lost_fn lost, void* user) {
+                                   const ginnel_lock_options* options) {
+  const auto from = read_struct(options);
   const auto start = [&] {
-    return node->node.lock(name, to_timeout(timeout_ms), {.on_lost = wrap_on_lost(lost, user)});
+    return node->node.lock(name, to_timeout(timeout_ms),
+                           {.on_lost = wrap_on_lost(from->on_lost, from->user)});
   };
-  return start_future(node && name, start, [](ResultView& view, ginnel::Lock& lock) {
+  return start_future(node && name && from, start, [](ResultView& view, ginnel::Lock& lock) {
     view.lock = new ginnel_lock{std::move(lock)};
   });
 }

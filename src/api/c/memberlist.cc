@@ -25,11 +25,11 @@ class SnapshotView {
              suspected_by_.data()};
   }
   SnapshotView(const SnapshotView&) = delete;
-  const ginnel_gossip_member* get() const { return &view_; }
+  const ginnel_memberlist_entry* get() const { return &view_; }
 
  private:
   std::vector<const char*> suspected_by_;
-  ginnel_gossip_member view_{};
+  ginnel_memberlist_entry view_{};
 };
 
 Data to_data(const ginnel_bytes& bytes) {
@@ -71,7 +71,7 @@ gossip::Delegate to_delegate(const ginnel_delegate& from, void* user) {
   connect(out.accept_merge, from.accept_merge,
           [user](auto hook, const std::vector<MemberSnapshot>& members) {
             std::deque<SnapshotView> views;
-            std::vector<const ginnel_gossip_member*> pointers;
+            std::vector<const ginnel_memberlist_entry*> pointers;
             for (const MemberSnapshot& member : members)
               pointers.push_back(views.emplace_back(member).get());
             return hook(user, pointers.data(), pointers.size());
@@ -159,15 +159,13 @@ extern "C" {
 
 ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlist_options* options,
                                             ginnel_error* error) {
-  ginnel_memberlist_options from{};
-  ginnel_delegate delegate{};
-  const bool valid =
-      copy_versioned_struct(options, sizeof from.size, from) &&
-      (!from.delegate || copy_versioned_struct(from.delegate, sizeof delegate.size, delegate)) &&
-      (from.keys || from.key_count == 0) && (from.tuning || from.tuning_count == 0);
+  const auto from = read_struct(options);
+  const auto delegate = read_struct(from ? from->delegate : nullptr);
+  const bool valid = from && delegate && (from->keys || from->key_count == 0) &&
+                     (from->tuning || from->tuning_count == 0);
   ginnel_memberlist* out = nullptr;
   call(
-      valid, error, [&] { return create_member(from, delegate); },
+      valid, error, [&] { return create_member(*from, *delegate); },
       [&](ginnel::gossip::Memberlist list) { out = new ginnel_memberlist{std::move(list)}; });
   return out;
 }
@@ -175,10 +173,13 @@ ginnel_memberlist* ginnel_memberlist_create(const ginnel_memberlist_options* opt
 void ginnel_memberlist_free(ginnel_memberlist* list) { delete list; }
 
 ginnel_future* ginnel_memberlist_join(ginnel_memberlist* list, const char* const* addresses,
-                                      int64_t timeout_ms) {
+                                      const ginnel_memberlist_join_options* options) {
   return start_future(
       list && addresses,
-      [&] { return list->list.join(to_strings(addresses), to_timeout(timeout_ms)); },
+      [&] {
+        return list->list.join(to_strings(addresses),
+                               with_timeout<ginnel::gossip::JoinOptions>(options));
+      },
       present_count);
 }
 
@@ -186,8 +187,10 @@ int ginnel_memberlist_add_seed(ginnel_memberlist* list, const char* address, gin
   return call(list && address, error, [&] { return list->list.set(address); });
 }
 
-ginnel_future* ginnel_memberlist_leave(ginnel_memberlist* list, int64_t timeout_ms) {
-  return start_future(list, [&] { return list->list.leave(to_timeout(timeout_ms)); });
+ginnel_future* ginnel_memberlist_leave(ginnel_memberlist* list,
+                                       const ginnel_memberlist_leave_options* options) {
+  return start_future(
+      list, [&] { return list->list.leave(with_timeout<ginnel::gossip::LeaveOptions>(options)); });
 }
 
 int ginnel_memberlist_update_node(ginnel_memberlist* list, const void* data, size_t size,
@@ -202,9 +205,11 @@ int ginnel_memberlist_send_best_effort(ginnel_memberlist* list, const char* name
 }
 
 ginnel_future* ginnel_memberlist_send_reliable(ginnel_memberlist* list, const char* name,
-                                               const void* data, size_t size, int64_t timeout_ms) {
+                                               const void* data, size_t size,
+                                               const ginnel_memberlist_reliable_options* options) {
   return start_future(list && name, [&] {
-    return list->list.send_reliable(name, to_span(data, size), to_timeout(timeout_ms));
+    return list->list.send_reliable(name, to_span(data, size),
+                                    with_timeout<ginnel::gossip::ReliableOptions>(options));
   });
 }
 
@@ -215,9 +220,12 @@ int ginnel_memberlist_send_to(ginnel_memberlist* list, const char* address, cons
 }
 
 int ginnel_memberlist_broadcast(ginnel_memberlist* list, const void* data, size_t size,
-                                const char* subject, ginnel_error* error) {
-  return call(list, error,
-              [&] { return list->list.broadcast(to_span(data, size), text_or_empty(subject)); });
+                                const ginnel_memberlist_broadcast_options* options,
+                                ginnel_error* error) {
+  const auto from = read_struct(options);
+  return call(list && from, error, [&] {
+    return list->list.broadcast(to_span(data, size), {.subject = text_or_empty(from->subject)});
+  });
 }
 
 ginnel_future* ginnel_memberlist_ping(ginnel_memberlist* list, const char* name) {
@@ -249,7 +257,7 @@ int ginnel_memberlist_shutdown(ginnel_memberlist* list, ginnel_error* error) {
   return call_infallible(list, error, [&] { list->list.shutdown(); });
 }
 
-int ginnel_memberlist_members(ginnel_memberlist* list, int all, ginnel_gossip_member_fn callback,
+int ginnel_memberlist_members(ginnel_memberlist* list, int all, ginnel_memberlist_entry_fn callback,
                               void* user, ginnel_error* error) {
   return call_infallible(list && callback, error, [&] {
     for (const auto& member : all != 0 ? list->list.all_members() : list->list.members())
@@ -257,8 +265,8 @@ int ginnel_memberlist_members(ginnel_memberlist* list, int all, ginnel_gossip_me
   });
 }
 
-int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_gossip_member_fn callback, void* user,
-                            ginnel_error* error) {
+int ginnel_memberlist_local(ginnel_memberlist* list, ginnel_memberlist_entry_fn callback,
+                            void* user, ginnel_error* error) {
   return call_infallible(list && callback, error,
                          [&] { callback(user, SnapshotView(list->list.local()).get()); });
 }

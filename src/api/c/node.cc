@@ -7,8 +7,6 @@
 namespace ginnel::c {
 namespace {
 
-constexpr std::size_t kOptionsSizeMin = offsetof(ginnel_options, timeout_ms);
-
 void present_node(ResultView& view, Node& node) { view.node = new ginnel_node(std::move(node)); }
 
 void present_close_report(ResultView& view, const CloseReport& report) {
@@ -38,10 +36,9 @@ Options to_options(const ginnel_options& from) {
 }
 
 ginnel_future* start(decltype(&Node::join) factory, const ginnel_options* options) {
-  ginnel_options known{};
+  const auto from = read_struct(options);
   return start_future(
-      copy_versioned_struct(options, kOptionsSizeMin, known) && is_loop(known.loop),
-      [&] { return factory(to_options(known)); }, present_node);
+      from && is_loop(from->loop), [&] { return factory(to_options(*from)); }, present_node);
 }
 
 }  // namespace
@@ -59,6 +56,11 @@ std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* 
     out[pairs[0]] = pairs[1];
   }
   return out;
+}
+
+TagChanges to_tag_changes(const ginnel_tag_changes* changes) {
+  const ginnel_tag_changes from = read_struct(changes).value();
+  return {.set = to_tag_map(from.set).value(), .remove = to_strings(from.remove)};
 }
 
 std::vector<const char*> to_c_strings(const std::vector<std::string>& list) {
@@ -117,17 +119,28 @@ ginnel_future* ginnel_open(const ginnel_options* options) {
   return start(&ginnel::Node::open, options);
 }
 
-ginnel_future* ginnel_attach(const char* dir, int loop, int64_t timeout_ms) {
+ginnel_future* ginnel_attach(const ginnel_attach_options* options) {
+  const auto from = read_struct(options);
   const auto attach = [&] {
-    return ginnel::Node::attach({text_or_empty(dir), to_loop(loop), to_timeout(timeout_ms)});
+    ginnel::AttachOptions to{.dir = text_or_empty(from->dir),
+                             .loop = to_loop(from->loop),
+                             .timeout = to_timeout(from->timeout_ms)};
+    if (from->linger_ms != 0) to.linger = to_timeout(from->linger_ms);
+    return ginnel::Node::attach(to);
   };
-  return start_future(is_loop(loop), attach, present_node);
+  return start_future(from && is_loop(from->loop), attach, present_node);
 }
 
-ginnel_future* ginnel_shutdown(ginnel_node* node, int64_t linger_ms) {
-  if (node && !node->node.in_handler()) *node->link = nullptr;
-  return start_future(
-      node, [&] { return node->node.close(to_timeout(linger_ms)); }, present_close_report);
+ginnel_future* ginnel_shutdown(ginnel_node* node, const ginnel_shutdown_options* options) {
+  const auto from = read_struct(options);
+  const auto shut_down = [&] {
+    ginnel::CloseOptions to;
+    if (from->linger_ms != 0) to.linger = to_timeout(from->linger_ms);
+    if (from->no_linger != 0) to.linger = std::chrono::nanoseconds::zero();
+    if (!node->node.in_handler()) *node->link = nullptr;
+    return node->node.close(to);
+  };
+  return start_future(node && from, shut_down, present_close_report);
 }
 
 ginnel_future* ginnel_drain(ginnel_node* node, int64_t timeout_ms) {

@@ -68,7 +68,7 @@ extern "C" {
 ginnel_future* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options* options) {
   ginnel_outbox_options known{};
   return start_future(
-      node && (!options || copy_versioned_struct(options, sizeof known, known)),
+      node && (!options || copy_versioned_struct(options, sizeof known.size, known)),
       [&] { return node->node.open_outbox(to_outbox_options(known)); },
       [](ResultView& view, ginnel::Outbox& outbox) {
         view.outbox = new ginnel_outbox{std::move(outbox)};
@@ -90,9 +90,13 @@ ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms) {
   return start_future(outbox, [&] { return outbox->outbox.flush(to_timeout(timeout_ms)); });
 }
 
-ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox, size_t limit) {
+ginnel_future* ginnel_outbox_dead_letters(ginnel_outbox* outbox,
+                                          const ginnel_dead_letter_options* options) {
+  const auto from = read_struct(options);
+  ginnel::DeadLetterOptions to;
+  if (from && from->limit != 0) to.limit = from->limit;
   return start_future(
-      outbox, [&] { return outbox->outbox.dead_letters(limit); }, present_dead_letters);
+      outbox && from, [&] { return outbox->outbox.dead_letters(to); }, present_dead_letters);
 }
 
 ginnel_future* ginnel_outbox_retry_dead_letter(ginnel_outbox* outbox, const char* id) {

@@ -7,11 +7,12 @@ namespace ginnel::c {
 namespace {
 
 std::optional<QueryOptions> to_query_options(const ginnel_query_options* given) {
-  ginnel_query_options options{};
-  if (given && !copy_versioned_struct(given, sizeof options, options)) return std::nullopt;
-  QueryOptions out{.members = to_strings(options.members), .max_responses = options.max_responses};
-  if (options.timeout_ms != 0) out.timeout = to_timeout(options.timeout_ms);
-  const auto tags = to_tag_map(options.tags);
+  const auto options = read_struct(given);
+  if (!options) return std::nullopt;
+  QueryOptions out{.members = to_strings(options->members),
+                   .max_responses = options->max_responses};
+  if (options->timeout_ms != 0) out.timeout = to_timeout(options->timeout_ms);
+  const auto tags = to_tag_map(options->tags);
   if (!tags) return std::nullopt;
   out.tags = *tags;
   return out;

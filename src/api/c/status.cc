@@ -104,10 +104,13 @@ ginnel_future* ginnel_diagnostics_why(ginnel_node* node, const char* peer) {
 }
 
 ginnel_future* ginnel_diagnostics_endpoints(ginnel_node* node, const char* peer,
-                                            int64_t timeout_ms) {
+                                            const ginnel_endpoints_options* options) {
   return start_future(
       node && peer,
-      [&] { return node->node.diagnostics().endpoints(peer, {.timeout = to_timeout(timeout_ms)}); },
+      [&] {
+        return node->node.diagnostics().endpoints(peer,
+                                                  with_timeout<ginnel::EndpointsOptions>(options));
+      },
       present_endpoints);
 }
 
@@ -140,11 +143,9 @@ ginnel_subscription* ginnel_gossip_on_member(ginnel_node* node, ginnel_member_fn
                    [&] { return node->node.gossip().on_member(report_to(handler, user)); });
 }
 
-ginnel_future* ginnel_gossip_change_tags(ginnel_node* node, const char* const* set,
-                                         const char* const* del) {
-  return start_future(node, [&] {
-    return node->node.gossip().change_tags({to_tag_map(set).value(), to_strings(del)});
-  });
+ginnel_future* ginnel_gossip_change_tags(ginnel_node* node, const ginnel_tag_changes* changes) {
+  return start_future(node,
+                      [&] { return node->node.gossip().change_tags(to_tag_changes(changes)); });
 }
 
 }  // extern "C"

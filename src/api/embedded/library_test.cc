@@ -34,17 +34,17 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
   // As after a crash between storing the appointment and installing the key.
   const std::string state = dir_ + "/laptop/state";
   std::filesystem::rename(state + "/admin.key", state + "/admin-next.key");
-  const std::string token = laptop.admin("secret").invite({.uses = 2}).value();
+  const std::string token = laptop.admin({.passphrase = "secret"}).invite({.uses = 2}).value();
   EXPECT_TRUE(std::filesystem::exists(state + "/admin.key"));
 
   const Node bob = join("bob", token, Loop::kManaged).value();
-  laptop.admin("secret").cancel_invite(token, false).value();
+  laptop.admin({.passphrase = "secret"}).cancel_invite(token).value();
   EXPECT_EQ(join("eve", token, Loop::kManaged).error().code, Errc::kTokenRevoked);
-  laptop.admin("secret").rename("bob", "db").value();
-  hub.admin().tag("db", {{"role", "db"}}).value();
+  laptop.admin({.passphrase = "secret"}).rename("bob", "db").value();
+  hub.admin().tag("db", {.set = {{"role", "db"}}}).value();
   EXPECT_EQ(hub.admin().apply_policy("[[allow").get().error().code, Errc::kConfigSyntax);
-  laptop.admin("secret").revoke("db").value();
-  EXPECT_EQ(hub.admin().tag("db", {}, {"role"}).get().error().code, Errc::kRevoked);
+  laptop.admin({.passphrase = "secret"}).revoke("db").value();
+  EXPECT_EQ(hub.admin().tag("db", {.remove = {"role"}}).get().error().code, Errc::kRevoked);
 }
 
 TEST_P(Library, CanceledJoinCanBeRepeated) {

@@ -86,7 +86,7 @@ class RandomApplication {
       case 1: return add(id, node_->on_request("requests", handler(id)));
       case 2: return add(id, node_->on_connection(handler(id)));
       case 3: return add(id, node_->metadata().watch("", handler(id)));
-      case 4: return add(id, node_->kv().watch("", handler(id), handler(id)));
+      case 4: return add(id, node_->kv().watch("", handler(id), {.on_status = handler(id)}));
       case 5:
         return add(id,
                    node_->on_stream("streams", [this, react = handler(id)](const Stream& stream) {

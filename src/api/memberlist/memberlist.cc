@@ -109,7 +109,7 @@ Result<Memberlist, Error> Memberlist::create(MemberlistOptions options) {
 }
 
 Future<Result<std::size_t, Error>> Memberlist::join(const std::vector<std::string>& addresses,
-                                                    Nanoseconds timeout) {
+                                                    const JoinOptions& options) {
   const auto progress = std::make_shared<JoinProgress>();
   std::optional<Error> invalid;
   for (const std::string& address : addresses) {
@@ -131,18 +131,18 @@ Future<Result<std::size_t, Error>> Memberlist::join(const std::vector<std::strin
           progress->handle(event);
           if (progress->pending.empty()) finish();
         };
-        impl_->await(timeout, token, on_event, finish);
+        impl_->await(options.timeout, token, on_event, finish);
       });
 }
 
-Future<Result<void, Error>> Memberlist::leave(Nanoseconds timeout) {
+Future<Result<void, Error>> Memberlist::leave(const LeaveOptions& options) {
   return start_on_agent<void>(
       *impl_, "leave", [&](swim::Agent&, Instant now, const auto& done, const auto& token) {
         if (impl_->leave(now)) return done({});
         const auto on_event = [done](const swim::AgentEvent& event) {
           if (std::holds_alternative<swim::LeaveCompleted>(event)) done({});
         };
-        impl_->await(timeout, token, on_event, [done] {
+        impl_->await(options.timeout, token, on_event, [done] {
           done(Fail(Error{Errc::kTimeout, "leave: timed out before the leave had propagated", ""}));
         });
       });
@@ -197,7 +197,7 @@ Result<void, Error> Memberlist::send_best_effort(std::string_view name,
 
 Future<Result<void, Error>> Memberlist::send_reliable(std::string_view name,
                                                       std::span<const std::byte> message,
-                                                      Nanoseconds timeout) {
+                                                      const ReliableOptions& options) {
   const std::string operation = "send to " + std::string(name);
   const auto no_response = [operation](Errc code) {
     return Fail(Error{code, operation + ": no response", ""});
@@ -213,7 +213,7 @@ Future<Result<void, Error>> Memberlist::send_reliable(std::string_view name,
           if (!ended || ended->stream != *stream) return;
           done(ended->sent ? Result<void, Error>() : no_response(Errc::kUnreachable));
         };
-        impl_->await(timeout, token, on_event, [=] { done(no_response(Errc::kTimeout)); });
+        impl_->await(options.timeout, token, on_event, [=] { done(no_response(Errc::kTimeout)); });
       });
 }
 
@@ -226,9 +226,9 @@ Result<void, Error> Memberlist::send_to(const std::string& address,
 }
 
 Result<void, Error> Memberlist::broadcast(std::span<const std::byte> message,
-                                          std::string_view subject) {
+                                          const BroadcastOptions& options) {
   return run_send(*impl_, "broadcast", [&](swim::Agent& agent, Instant now) {
-    return agent.broadcast(now, message, subject);
+    return agent.broadcast(now, message, options.subject);
   });
 }
 

@@ -322,7 +322,7 @@ TEST(Memberlist, EnablesEncryptionWithoutDowntime) {
   step([](Memberlist& m) { m.require_encryption(false, true); });
   step([](Memberlist& m) { m.require_encryption(true, true); });
   Memberlist outsider = Memberlist::create(make_options("outsider")).value();
-  EXPECT_FALSE(outsider.join({all[0].address()}, 5s).get());
+  EXPECT_FALSE(outsider.join({all[0].address()}, {.timeout = 5s}).get());
 }
 
 TEST(Memberlist, DelegateCanRejectMember) {
@@ -339,7 +339,7 @@ TEST(Memberlist, DelegateCanRejectMember) {
 
 TEST(Memberlist, FailsOnUnreachableSeedAndAfterShutdown) {
   Memberlist a = Memberlist::create(make_options("a")).value();
-  EXPECT_FALSE(a.join({"127.0.0.1:1"}, 3s).get());
+  EXPECT_FALSE(a.join({"127.0.0.1:1"}, {.timeout = 3s}).get());
   a.shutdown();
   EXPECT_EQ(a.update_node(bytes("m")).error().code, Errc::kClosed);
   EXPECT_TRUE(a.members().empty());
@@ -425,7 +425,7 @@ TEST(Memberlist, WorksOverCustomTransport) {
   const std::string big(300'000, 'v');
   ASSERT_TRUE(a.metadata().put("big", bytes(big)).get());
   EXPECT_TRUE(eventually([&] { return value(b, "big") == big; }));
-  EXPECT_FALSE(b.join({"10.0.0.9:7946"}, 5s).get());
+  EXPECT_FALSE(b.join({"10.0.0.9:7946"}, {.timeout = 5s}).get());
 }
 
 TEST(Memberlist, SendsToAddressOfNonMember) {

@@ -96,10 +96,11 @@ Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view 
   return send(peer, channel, bytes_of(text), ttl, id);
 }
 
-Future<Result<std::vector<DeadLetter>, Error>> Outbox::dead_letters(std::size_t limit) {
+Future<Result<std::vector<DeadLetter>, Error>> Outbox::dead_letters(
+    const DeadLetterOptions& options) {
   return call_worker<std::vector<DeadLetter>>(worker_.get(),
                                               [=](outbox::Scheduler&, outbox::Storage& storage) {
-                                                return list_dead_letters(storage, limit);
+                                                return list_dead_letters(storage, options.limit);
                                               });
 }
 

@@ -42,7 +42,8 @@ KvRow kv_row(const KvEntry& entry) {
 Outcome get_key(Context& context, const Arguments& arguments) {
   const std::string& key = arguments.positional[0];
   const auto entry = call_store<std::optional<KvEntry>>(
-      context, arguments, [&](Kv kv, Nanoseconds timeout) { return kv.get(key, timeout); });
+      context, arguments,
+      [&](Kv kv, Nanoseconds timeout) { return kv.get(key, {.timeout = timeout}); });
   if (!entry) return Fail(entry.error());
   if (!*entry) return Fail(Error{Errc::kUnknownKey, "no such key: " + key, "ginnel kv ls"});
   context.out << sanitize_text(
@@ -76,8 +77,9 @@ Outcome write_key(Context& context, const Arguments& arguments,
 }
 
 Result<std::string, Error> new_request_id(const Context& context, const Arguments& arguments) {
-  return call_store<std::string>(
-      context, arguments, [](Kv kv, Nanoseconds timeout) { return kv.new_request_id(timeout); });
+  return call_store<std::string>(context, arguments, [](Kv kv, Nanoseconds timeout) {
+    return kv.new_request_id({.timeout = timeout});
+  });
 }
 
 Outcome reset_fence(Context& context, const Arguments& arguments) {
@@ -145,7 +147,7 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
     }
   };
   const Subscription subscription =
-      attachment->node().kv().watch(arguments.first_or_empty(), print, report);
+      attachment->node().kv().watch(arguments.first_or_empty(), print, {.on_status = report});
   if (!subscription.status()) return Fail(subscription.status().error());
   const auto waited =
       attachment->poll_until(context.output_fd, [&] { return outcome.has_value(); });

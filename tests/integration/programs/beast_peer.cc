@@ -35,7 +35,8 @@ int serve(const char* dir, std::uint16_t port) {
 int get(const char* dir, std::uint16_t port) {
   ginnel_error error{};
   error.size = sizeof error;
-  ginnel_node* const node = ginnel_await_node(ginnel_attach(dir, GINNEL_LOOP_MANAGED, 0), &error);
+  const ginnel_attach_options options{sizeof options, dir, GINNEL_LOOP_MANAGED, 0, 0};
+  ginnel_node* const node = ginnel_await_node(ginnel_attach(&options), &error);
   ginnel_future* const dialing = ginnel_dial(node, "@any", port, 60'000);
   const ginnel_result* const dialed = ginnel_future_wait(dialing, -1);
   if (dialed->error) throw std::runtime_error(dialed->error->text);

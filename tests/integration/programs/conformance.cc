@@ -186,8 +186,9 @@ TEST_F(Conformance, LockIsRenewedBehindABacklog) {
 TEST_F(Conformance, KvWritesAreConditionalAndVisibleAtOnce) {
   Kv kv = node->kv();
   const std::string key = self_ + "/swap";
-  const KvWriteOptions create{
-      .expected_revision = 0, .fence = 2, .request_id = kv.new_request_id(kTimeout).value()};
+  const KvWriteOptions create{.expected_revision = 0,
+                              .fence = 2,
+                              .request_id = kv.new_request_id({.timeout = kTimeout}).value()};
   const auto revision = kv.put(key, "one", create).value();
   EXPECT_EQ(peer->kv().get(key).value().value().revision, revision);
   EXPECT_EQ(peer->kv().put(key, "one", create).value(), revision);
@@ -388,7 +389,7 @@ TEST_F(Conformance, StreamsOutliveTheirWriter) {
   write(finished, 2'000'000);
   write(unfinished, 2'000'000);
   Stream(std::move(finished)).finish().value();
-  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  EXPECT_EQ(node->close({.linger = kTimeout}).value().undelivered, 0u);
   open();
   EXPECT_EQ(read_to_end(complete), "2000000 ok");
   EXPECT_TRUE(read_to_end(truncated).starts_with("2000000 E_"));
@@ -412,7 +413,7 @@ TEST_F(Conformance, CloseLetsAcceptedStreamsFinish) {
     (void)client.write(std::as_bytes(std::span(std::string_view("late"))));
     (void)client.finish();
   });
-  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  EXPECT_EQ(node->close({.linger = kTimeout}).value().undelivered, 0u);
   late_writer.join();
   open();
   EXPECT_EQ(read_to_end(client), "4 ok");
@@ -459,7 +460,7 @@ TEST_F(Conformance, UnreadStreamIsReportedAtBothEnds) {
   std::pair ends = connect(*peer, *node);
   write(ends.first, 10);
   ASSERT_TRUE(eventually([&] { return ends.first.unacknowledged() == 0; }));
-  EXPECT_EQ(node->close(1s).value().unhandled, 1u);
+  EXPECT_EQ(node->close({.linger = 1s}).value().unhandled, 1u);
   open();
   EXPECT_TRUE(eventually([&] { return !ends.first.write({}); }));
   EXPECT_FALSE(peer->flush(kTimeout).get());
@@ -497,7 +498,7 @@ TEST_F(Conformance, WatchesReportTheCurrentStateAndChanges) {
 TEST_F(Conformance, CloseDeliversOrReports) {
   const auto receiver = count(*peer, "close");
   for (int i = 0; i < 900; ++i) node->send(other_, "close", std::string(1000, 'x')).value();
-  EXPECT_EQ(node->close(kTimeout).value().undelivered, 0u);
+  EXPECT_EQ(node->close({.linger = kTimeout}).value().undelivered, 0u);
   EXPECT_TRUE(eventually([&] { return counted_ == 900; }));
   EXPECT_EQ(code_of(node->send(other_, "close", "")), "E_CLOSED");
   open();
@@ -506,7 +507,7 @@ TEST_F(Conformance, CloseDeliversOrReports) {
       node->on_undelivered([&](const Undelivered& lost) { reported = lost.peer_text; });
   node->send("nobody", "close", "x").value();
   auto pending = node->request("nobody", "close", "", 1h);
-  EXPECT_EQ(node->close(10ms).value().undelivered, 1u);
+  EXPECT_EQ(node->close({.linger = 10ms}).value().undelivered, 1u);
   EXPECT_EQ(reported, "nobody");
   EXPECT_EQ(code_of(pending.get()), "E_CLOSED");
   open();
@@ -574,7 +575,7 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
     node->send_acked({self_}, self_, {}, 1s).then([](const std::vector<Failed>&) {});
   });
   EXPECT_TRUE(eventually([&] { return replies >= kRounds; }));
-  const auto undelivered = static_cast<int>(node->close(kTimeout).value().undelivered);
+  const auto undelivered = static_cast<int>(node->close({.linger = kTimeout}).value().undelivered);
   threads_.clear();
   EXPECT_TRUE(eventually([&] { return counted_ + undelivered >= sent[0] + sent[1] + sent[2]; }));
   open();

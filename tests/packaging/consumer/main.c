@@ -2,7 +2,7 @@
 
 int main(void) {
   ginnel_error error = GINNEL_ERROR_INIT;
-  ginnel_node* node =
-      ginnel_await_node(ginnel_attach("/nonexistent", GINNEL_LOOP_MANAGED, 0), &error);
+  const ginnel_attach_options options = {.size = sizeof options, .dir = "/nonexistent"};
+  ginnel_node* node = ginnel_await_node(ginnel_attach(&options), &error);
   return node == NULL && error.code == GINNEL_E_NOT_RUNNING ? 0 : 1;
 }

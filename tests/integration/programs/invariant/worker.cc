@@ -138,7 +138,7 @@ void Worker::open_outbox(const Command& command) {
 }
 
 void Worker::close(const Command& command) {
-  const CloseReport report = node_.close(command.time).value();
+  const CloseReport report = node_.close({.linger = command.time}).value();
   record("done", command.id, report.undelivered == 0 ? "OK" : "UNDELIVERED");
   is_closed_ = true;
 }
