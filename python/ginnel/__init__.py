@@ -15,7 +15,8 @@ These conventions apply throughout:
   1 to 64 bytes. `data` is a bytes-like object, or a string that is encoded as UTF-8.
 - To subscribe to the messages or requests of all channels with a prefix, end it in `*`, as in `"tele.*"`.
 - Durations are in seconds, and timestamps are seconds since the Unix epoch.
-- Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute.
+- Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute. With that
+  code, the exception is also a `TimeoutError`.
 - Nodes are thread-safe. Handlers run serially on the node's handler thread, in order within each
   subscription, and their exceptions are printed to standard error. They may block, even on a request.
 - Methods marked `@blocking` wait for their result. `start()` calls them without blocking, and returns a `Future`.
@@ -26,7 +27,7 @@ These conventions apply throughout:
 - After `os.fork()`, calls in the child fail with `Code.CLOSED`. The parent is unaffected.
 """
 from ._admin import Admin, check_policy
-from ._call import ApplicationError, Code, GinnelError
+from ._call import ApplicationError, Code, GinnelError, GinnelTimeoutError
 from ._diagnostics import Diagnostics
 from ._future import Future, start
 from ._gossip import Gossip
@@ -48,6 +49,7 @@ __version__ = version()
 # The API reference follows this order.
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
-           "GinnelError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter", "Memberlist", "Delegate",
+           "GinnelError", "GinnelTimeoutError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter",
+           "Memberlist", "Delegate",
            "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin",
            "Diagnostics", "Gossip", "Future", "start", "check_policy", "token_from_env", "version"]

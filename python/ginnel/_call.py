@@ -98,9 +98,15 @@ class GinnelError(Exception):
     - `application_code`: with `Code.REPLY_FAILED`, the code of the responder's `ApplicationError`, or else 0.
     """
 
+    def __new__(cls, code: Code, *_: Any, **__: Any) -> GinnelError:
+        """Chooses the subclass by the code, as `OSError` does."""
+        if cls is GinnelError and code == Code.TIMEOUT:
+            return GinnelError.__new__(GinnelTimeoutError, code)
+        return super().__new__(cls)
+
     def __init__(self, code: Code, name: str, text: str, hint: str, application_code: int = 0,
                  remedy: str = "", remedy_arguments: tuple[str, ...] = ()) -> None:
-        super().__init__(f"{text} [{name}]" + (f"\n  {hint}" if hint else ""))
+        self.args = (f"{text} [{name}]" + (f"\n  {hint}" if hint else ""),)  # OSError.__init__() would not set this
         self.code, self.name, self.text, self.hint = code, name, text, hint
         self.application_code = application_code
         self.remedy, self.remedy_arguments = remedy, remedy_arguments
@@ -116,6 +122,10 @@ class GinnelError(Exception):
         arguments = tuple(decode(argument.value) for argument in error.remedy_arguments[:error.remedy_argument_count])
         return cls(code, error.name.decode(), decode(error.text), decode(error.hint), error.application_code,
                    error.remedy.decode(), arguments)
+
+
+class GinnelTimeoutError(GinnelError, TimeoutError):
+    """A `GinnelError` with `Code.TIMEOUT`. It is also a `TimeoutError`, and therefore an `asyncio.TimeoutError`."""
 
 
 class ApplicationError(Exception):
@@ -205,6 +215,10 @@ def check_in_slices(timeout: float | None, function: CFunction, *arguments: Any)
             if error.code != Code.TIMEOUT:
                 raise
     check(function, *arguments, 0 if timeout == 0 else max(1, milliseconds(remaining)))
+
+
+def timeout_error(text: str, hint: str = "") -> GinnelError:
+    return GinnelError(Code.TIMEOUT, "E_TIMEOUT", text, hint)
 
 
 def closed_error(subject: str) -> GinnelError:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._call import (CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, closed_error, copy_data,
-                    create_handle, decode, milliseconds, new_struct, timeout_options, to_bytes, wait_in_slices)
+                    create_handle, decode, milliseconds, new_struct, timeout_error, timeout_options, to_bytes, wait_in_slices)
 from ._future import Future, blocking, to_list, to_text
 from ._handle import NodeHandle, Subscription
 from ._native import lib
@@ -216,7 +216,7 @@ class KvCursor:
         Fails with `Code.TIMEOUT`, which loses nothing, or with `Code.CLOSED`.
         """
         if not wait_in_slices(timeout, self._wait):
-            raise GinnelError(Code.TIMEOUT, "E_TIMEOUT", "the watch reported no change in time", "")
+            raise timeout_error("the watch reported no change in time")
         return self._buffer.take_batch()
 
     def close(self) -> None:

@@ -11,15 +11,20 @@ from typing import Any
 
 from . import _native
 from ._call import (CFunction, Code, GinnelError, c_callback, check, closed_error, get_string, retired_callbacks,
-                    to_bytes, wait_in_slices)
+                    timeout_error, to_bytes, wait_in_slices)
 from ._native import lib
 
 CHUNK_BYTES = 1 << 16
-CLOSE_TIMEOUT_TEXT = "the peer did not finish the stream in time; written data is still being delivered"
+_NOT_READY = (Code.WOULD_BLOCK, Code.TIMEOUT)
 
 
 def _truncated_error() -> GinnelError:
     return GinnelError(Code.CLOSED, "E_CLOSED", "the stream was reset because a write did not complete", "")
+
+
+def close_timeout_error() -> GinnelError:
+    return timeout_error("the peer did not finish the stream in time; written data is still being delivered",
+                         "Node.flush() waits for it")
 
 
 def warn_unread(channel: str) -> None:
@@ -51,8 +56,8 @@ class Stream(io.RawIOBase):
     `with` block closes the stream, or resets it if an exception was raised.
 
     Reads and writes block for up to the `timeout` attribute (default None: no limit). A read then fails with
-    `Code.WOULD_BLOCK` and consumes nothing, so it can be repeated. Inside a handler, calls fail with
-    `Code.USAGE` instead of blocking, unless `timeout` is 0.
+    `Code.TIMEOUT`, or with `Code.WOULD_BLOCK` if `timeout` is 0. It consumes nothing, so it can be repeated.
+    Inside a handler, calls fail with `Code.USAGE` instead of blocking, unless `timeout` is 0.
     """
 
     def __init__(self, handle: int) -> None:
@@ -142,10 +147,10 @@ class Stream(io.RawIOBase):
             with self._writing():
                 self._wait(write_remaining)
         except GinnelError as error:
-            if error.code == Code.WOULD_BLOCK:
+            if error.code in _NOT_READY:
                 self._reset_truncated()
-                raise GinnelError(Code.TIMEOUT, "E_TIMEOUT", "the write timed out, so the stream was reset",
-                                  "increase Stream.timeout, or use write_some()") from None
+                raise timeout_error("the write timed out, so the stream was reset",
+                                    "increase Stream.timeout, or use write_some()") from None
             if error.code == Code.USAGE and written:  # a handler cannot wait for the rest
                 self._reset_truncated()
             raise
@@ -154,7 +159,7 @@ class Stream(io.RawIOBase):
     def write_some(self, data: Any) -> int:
         """Writes as much of `data` as fits in the send window, and returns the byte count.
 
-        Fails with `Code.WOULD_BLOCK` if nothing fits within `timeout`. The stream remains usable.
+        Fails like a read if nothing fits within `timeout`. The stream remains usable.
         """
         raw, count = to_bytes(data), c.c_size_t()
 
@@ -200,9 +205,9 @@ class Stream(io.RawIOBase):
                 if self.read(1):
                     warn_unread(self.channel)
         except GinnelError as error:
-            if error.code != Code.WOULD_BLOCK:
+            if error.code not in _NOT_READY:
                 raise
-            raise GinnelError(Code.TIMEOUT, "E_TIMEOUT", CLOSE_TIMEOUT_TEXT, "Node.flush() waits for it") from None
+            raise close_timeout_error() from None
         finally:
             self._release()
 
@@ -323,7 +328,7 @@ class Stream(io.RawIOBase):
                 return False
 
         if not wait_in_slices(self.timeout, try_once) and blocked:
-            raise blocked
+            raise blocked if self.timeout == 0 else timeout_error("the stream did not become ready in time")
 
 
 class _BorrowedStream(io.RawIOBase):
@@ -346,7 +351,7 @@ class _BorrowedStream(io.RawIOBase):
         try:
             return self._stream.readinto(buffer)
         except BaseException as error:
-            self._was_interrupted = not isinstance(error, GinnelError) or error.code in (Code.WOULD_BLOCK, Code.USAGE)
+            self._was_interrupted = not isinstance(error, GinnelError) or error.code in (*_NOT_READY, Code.USAGE)
             raise
 
     def write(self, data: Any) -> int:

@@ -456,14 +456,14 @@ class Stream:
         self._wake()
 
     async def close(self, timeout: float | None = 10) -> None:
-        """See `ginnel.Stream.close()`. Raises `TimeoutError` if the peer does not finish in time."""
+        """See `ginnel.Stream.close()`. Fails with `Code.TIMEOUT` if the peer does not finish in time."""
         try:
             if not self._raw.closed:
                 self.finish()
                 if await asyncio.wait_for(self.read(1), timeout):
                     _stream.warn_unread(self.channel)
         except TimeoutError:
-            raise TimeoutError(_stream.CLOSE_TIMEOUT_TEXT) from None
+            raise _stream.close_timeout_error() from None
         finally:
             self._raw._release()
             self._wake()

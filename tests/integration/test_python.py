@@ -59,6 +59,7 @@ def fails_with(name):
     with pytest.raises(Exception) as caught:
         yield
     assert getattr(caught.value, "name", None) == name, repr(caught.value)
+    assert isinstance(caught.value, TimeoutError) == (name == "E_TIMEOUT")
 
 
 def receive_buffers():
@@ -70,6 +71,21 @@ def receive_buffers():
                 with socket.socket(fileno=os.dup(fd)) as duplicate:
                     sizes.add(duplicate.getsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF) // 2)
     return sizes
+
+
+def test_timeouts_are_timeout_errors(api, origin, peer, run_async):
+    async def test(node):
+        with pytest.raises(asyncio.TimeoutError) as caught:
+            await node.request("origin", "unanswered", "", 0.05)
+        assert isinstance(caught.value, api.GinnelError)
+
+    with origin.on_request("unanswered", (kept := []).append), pytest.raises(api.GinnelTimeoutError) as caught:
+        assert run_async(test) == []
+        peer.request("origin", "unanswered", "", 0.05)
+    kept.clear()
+    for error in (caught.value, pickle.loads(pickle.dumps(caught.value))):
+        assert isinstance(error, TimeoutError) and error.code == api.Code.TIMEOUT
+        assert str(error).startswith(f"{error.text} [E_TIMEOUT]")
 
 
 def test_queries_and_endpoints(origin, peer, run_async):
@@ -515,7 +531,7 @@ def test_stream_read_keeps_its_data_after_a_timeout(stream_pair, method, expecte
     writer.write("." + first)
     assert reader.read(1) == b"."
     reader.timeout = 0.05
-    with fails_with("E_WOULD_BLOCK"):
+    with fails_with("E_TIMEOUT"):
         getattr(reader, method)()
     writer.write(rest)
     writer.finish()
@@ -537,7 +553,7 @@ def test_stream_file_does_not_skip_data(stream_pair):
     writer, reader = stream_pair
     file, reader.timeout = reader.makefile(), 0.05
     writer.write("partial")
-    for error in ("E_WOULD_BLOCK", "E_USAGE"):
+    for error in ("E_TIMEOUT", "E_USAGE"):
         with fails_with(error):
             file.readline()
     with pytest.raises(ValueError):
