@@ -35,9 +35,9 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
   }
   const Key key = opening.mapped();
   if (!opened.stream) return notify_(key.client, Completed{key.number, opened.stream.error()});
-  if (!held_.has_capacity(opened.stream->peer) || entries_.contains(key)) {
+  if (entries_.contains(key)) {
     core_.streams().release(*opened.stream);
-    const Error error{Errc::kLimit, "too many streams are held", "close them at both ends"};
+    const Error error{Errc::kUsage, "the number of the call is in use", ""};
     return notify_(key.client, Completed{key.number, error});
   }
   Entry& entry = add(key, *opened.stream);
@@ -52,10 +52,7 @@ void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
   if (!is_served(incoming.channel)) return core_.streams().reject(id, Code::kNotServed);
   const Key listener = listeners_.lower_bound(incoming.channel)->second;
   const Key key{listener.client, ++next_id_};
-  // Unlike the node's own limit, this one includes streams that the peer has reset.
-  const bool has_capacity =
-      held_.has_capacity(id.peer) && held_.usage(id.peer) < node::kIncomingMax;
-  if (!has_capacity || entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
+  if (entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
   if (!core_.streams().accept(id)) return;
   Entry& entry = add(key, id);
   entry.peer = identity_of(id.peer);
@@ -81,7 +78,6 @@ void StreamBroker::update_identity(Entry& entry) {
 }
 
 StreamBroker::Entry& StreamBroker::add(const Key& key, const node::StreamId& id) {
-  held_.add(id.peer);
   keys_.emplace(id, key);
   return entries_.emplace(key, Entry{key, id}).first->second;
 }
@@ -252,7 +248,6 @@ void StreamBroker::remove(Entry& entry) {
   core_.streams().release(entry.id, entry.delivered - entry.consumed);
   (void)consume(entry, entry.delivered);
   backlog_cost_ -= entry.backlog_cost;
-  held_.remove(entry.id.peer);
   keys_.erase(entry.id);
   entries_.erase(key);
   notify_(key.client, StreamRemoved{key.number});

@@ -15,9 +15,6 @@ class StreamBroker {
   using ClientId = std::uint64_t;
   using Notify = std::function<void(ClientId, Notification)>;
 
-  // A stream counts until both applications have closed it. Further opens fail with kLimit.
-  static constexpr std::size_t kHeldMax = 16'384;
-  static constexpr std::size_t kHeldPerPeerMax = 1024;
   // Writes of all clients that the node has yet to accept. A further one fails its stream.
   static constexpr std::size_t kBacklogBytesMax = std::size_t{256} << 20;
 
@@ -76,9 +73,8 @@ class StreamBroker {
   std::multimap<std::string, Key> listeners_;  // by channel, earliest first
   PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
   std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
-  std::map<Key, Entry> entries_;
+  std::map<Key, Entry> entries_;          // bounded by the core
   std::map<node::StreamId, Key> keys_;
-  PerPeerQuota<Id> held_{{.total = kHeldMax, .per_owner = kHeldPerPeerMax}};
   PerPeerQuota<ClientId> unconsumed_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
   std::size_t backlog_cost_ = 0;
   // Distinct from the calls of clients, and from those of the core's other users.

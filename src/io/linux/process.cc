@@ -3,9 +3,11 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <bit>
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <system_error>
 
 #include "io/fd.h"
@@ -43,6 +45,27 @@ SignalsBlocked::~SignalsBlocked() {
 std::string host_name() {
   std::array<char, 256> name{};
   return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+std::uint64_t memory_limit_bytes() {
+  auto out = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
+             static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  // The limits of a group's ancestors apply too. A container may see its own group as the root.
+  const auto apply = [&](const std::string& root, std::string group, const char* file) {
+    for (;; group.resize(group.rfind('/'))) {
+      if (std::uint64_t limit = 0; std::ifstream(root + group + file) >> limit)
+        out = std::min(out, limit);
+      if (!group.starts_with('/')) return;
+    }
+  };
+  std::ifstream groups("/proc/self/cgroup");
+  for (std::string line; std::getline(groups, line);) {
+    const std::string group = line.substr(std::min(line.find('/'), line.size()));
+    if (line.starts_with("0::")) apply("/sys/fs/cgroup", group, "/memory.max");
+    if (line.find(":memory:") != std::string::npos)
+      apply("/sys/fs/cgroup/memory", group, "/memory.limit_in_bytes");
+  }
+  return out;
 }
 
 const char* environment(const char* name) { return std::getenv(name); }

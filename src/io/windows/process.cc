@@ -46,6 +46,12 @@ std::string host_name() {
   return to_utf8(name.data());
 }
 
+std::uint64_t memory_limit_bytes() {
+  MEMORYSTATUSEX status{};
+  status.dwLength = sizeof status;
+  return ::GlobalMemoryStatusEx(&status) ? status.ullTotalPhys : 0;
+}
+
 // getenv() uses the ANSI code page, and misses changes made through another C runtime.
 const char* environment(const char* name) {
   constexpr DWORD kValueLengthMax = 32'768;

@@ -50,6 +50,8 @@ inline constexpr std::size_t kStreamGuaranteedBytes = std::size_t{16} << 10;
 // Cap on a stream's unsent or unread bytes while other streams use half the peer's quota. Keeps
 // stalled streams from starving active ones.
 inline constexpr std::size_t kStreamBacklogBytes = std::size_t{128} << 10;
+// Stream data is sent in messages of at most this size. Only complete messages are readable.
+inline constexpr std::size_t kStreamChunkBytes = std::size_t{32} << 10;
 // Byte streams are often paused, as downloads are. Their backlog is therefore also capped while the
 // node's other streams buffer this much in the same direction.
 inline constexpr std::size_t kByteStreamPressureBytes = std::size_t{2} << 20;
@@ -103,6 +105,10 @@ class MemoryBudget {
 };
 
 // One peer's quota. All charges must be released before it is destroyed.
+//
+// The guaranteed bytes of a peer's streams can add up to more than the node's whole budget. The
+// limit on streams covers that memory, so the node is not charged for it, and other peers are
+// unaffected.
 class PeerBudget {
  public:
   explicit PeerBudget(MemoryBudget& node_budget) : node_budget_(node_budget) {}
@@ -111,8 +117,8 @@ class PeerBudget {
   // `guaranteed` bytes are always accepted. `extra_quota` raises the limit for this peer.
   bool try_charge_send(std::size_t bytes, std::size_t guaranteed = 0, std::size_t extra_quota = 0) {
     if (bytes > std::max(send_available(extra_quota), guaranteed)) return reject();
+    node_budget_.charge_send(part_below(kSendChargeMax, send_bytes_, bytes));
     send_bytes_ += bytes;
-    node_budget_.charge_send(bytes);
     return true;
   }
   bool try_charge_receive(std::size_t bytes, std::size_t extra_quota = 0) {
@@ -125,7 +131,7 @@ class PeerBudget {
   }
   void release_send(std::size_t bytes) {
     send_bytes_ -= bytes;
-    node_budget_.release_send(bytes);
+    node_budget_.release_send(part_below(kSendChargeMax, send_bytes_, bytes));
   }
   void release_receive(std::size_t bytes) {
     receive_bytes_ -= bytes;
@@ -135,12 +141,12 @@ class PeerBudget {
     return available(send_bytes_, kPeerBytesMax + extra_quota, node_budget_.send_available());
   }
   void charge_window(std::size_t bytes) {
+    node_budget_.charge_window(part_below(kWindowChargeMax, window_bytes_, bytes));
     window_bytes_ += bytes;
-    node_budget_.charge_window(bytes);
   }
   void release_window(std::size_t bytes) {
     window_bytes_ -= bytes;
-    node_budget_.release_window(bytes);
+    node_budget_.release_window(part_below(kWindowChargeMax, window_bytes_, bytes));
   }
   std::size_t window_available() const {
     return available(window_bytes_, kPeerWindowBytes, node_budget_.window_available());
@@ -149,6 +155,13 @@ class PeerBudget {
   const MemoryBudget& node() const { return node_budget_; }
 
  private:
+  static constexpr std::size_t kSendChargeMax = kPeerBytesMax + kReplyReserveBytes;
+  static constexpr std::size_t kWindowChargeMax = kPeerWindowBytes + 2 * kByteStreamPressureBytes;
+
+  // How many of the `bytes` on top of `base` lie below `limit`.
+  static std::size_t part_below(std::size_t limit, std::size_t base, std::size_t bytes) {
+    return std::min(bytes, limit - std::min(base, limit));
+  }
   static std::size_t available(std::size_t used, std::size_t peer_limit,
                                std::size_t node_available) {
     const auto remaining = [used](std::size_t limit) { return limit - std::min(used, limit); };

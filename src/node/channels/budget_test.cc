@@ -248,7 +248,7 @@ TEST_F(BudgetTest, LimitsReceiveWindowsPerPeer) {
   Peer& mallory = add_peer();
   std::size_t accepted = 0;
   ByteVector body(4 + 24 + 1100);
-  for (std::uint32_t kcp_stream = 1; kcp_stream <= kChannelsMax + kStreamsMax; ++kcp_stream) {
+  for (std::uint32_t kcp_stream = 1; kcp_stream <= kIncomingMax; ++kcp_stream) {
     send_header_only(mallory, kcp_stream, wire::kMessageBytesMax);
     for (std::uint32_t sn = 1; sn <= 950; ++sn) {
       Writer w(body);
@@ -257,10 +257,30 @@ TEST_F(BudgetTest, LimitsReceiveWindowsPerPeer) {
       if (mallory.local.handle_kcp(now_, FrameType::kKcp, body)) accepted += 1100;
     }
   }
-  const std::size_t guaranteed = (kChannelsMax + kStreamsMax) * 2 * kStreamGuaranteedBytes;
+  const std::size_t guaranteed = kIncomingMax * 2 * kStreamGuaranteedBytes;
   EXPECT_LE(accepted, kPeerBytesMax + kPeerWindowBytes + guaranteed);
   ASSERT_TRUE(bob.remote.send("chat", 0, ByteVector(wire::kMessageBytesMax)));
   EXPECT_TRUE(run(60s, [&] { return bob.consumed == wire::kMessageBytesMax; }));
+}
+
+TEST_F(BudgetTest, ThousandsOfPausedStreamsLeaveTheBudgetToOthers) {
+  Peer& bob = add_peer();
+  Peer& mallory = add_peer();
+  consuming_ = false;
+  const Payload chunk = std::make_shared<ByteVector>(15'000);
+  for (std::uint64_t number = 1; number <= 5000; ++number) {
+    const KcpStreamKey key{KcpStreamKind::kStream, "bytes", number};
+    ASSERT_TRUE(mallory.local.send({KcpStreamKind::kStreamReverse, "bytes", number}, 0, {}, chunk));
+    if (number > 1500) continue;
+    ASSERT_TRUE(mallory.remote.send(key, 0, {}, chunk));
+    transfer(mallory.remote, mallory.local);
+    ASSERT_TRUE(mallory.local.has_message(key)) << number;
+    mallory.local.admit_stream(key);
+  }
+  mallory.never_acks = true;
+  ASSERT_TRUE(bob.local.send("chat", 0, ByteVector(4 * kChannelWindowBytes)));
+  ASSERT_TRUE(bob.remote.send("chat", 0, ByteVector(4 * kChannelWindowBytes)));
+  EXPECT_TRUE(run(10s, [&] { return bob.local.has_message({.channel = "chat"}); }));
 }
 
 TEST_F(BudgetTest, LimitsTinyOutOfOrderSegmentsPerPeer) {

@@ -26,6 +26,14 @@ std::size_t control_limit(std::uint32_t number, wire::ControlType type) {
   return kControlWindowBytes + (uses_reserve ? kAckReserveBytes : 0);
 }
 
+// A peer can stall thousands of streams, each with a probe timer of its own. Scans for due probes
+// are therefore at least this far apart per stream, which bounds their share of the CPU.
+constexpr Nanoseconds kProbeScanIntervalPerStream = std::chrono::microseconds(20);
+
+auto find_by_key(const std::vector<KcpSendStream*>& sorted, const KcpStreamKey& key) {
+  return std::ranges::lower_bound(sorted, key, std::less<>(), &KcpSendStream::key);
+}
+
 }  // namespace
 
 Channels::Channels(const Options& options, MemoryBudget& budget)
@@ -41,16 +49,29 @@ Channels::Control& Channels::control(std::uint32_t number) {
 }
 
 KcpSendStream* Channels::find_stream(const KcpStreamKey& key) const {
-  const auto existing = out_by_key_.find(key);
-  return existing == out_by_key_.end() ? nullptr : out_.at(existing->second).get();
+  const auto found = find_by_key(out_by_key_, key);
+  return found != out_by_key_.end() && (*found)->key() == key ? *found : nullptr;
+}
+
+std::span<KcpSendStream* const> Channels::outgoing_channels() const {
+  return std::span(out_by_key_).first(out_by_key_.size() - byte_stream_pool_.size);
+}
+
+void Channels::track(const KcpSendStream& kcp_stream, std::size_t outstanding_before) {
+  if (wire::is_control_stream(kcp_stream.number())) return;
+  if (!kcp_stream.key().is_background())
+    outstanding_ = outstanding_ - outstanding_before + kcp_stream.outstanding();
+  if (kcp_stream.needs_poll()) {
+    sendable_.insert(kcp_stream.number());
+  } else {
+    sendable_.erase(kcp_stream.number());
+  }
 }
 
 KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   if (KcpSendStream* existing = find_stream(key)) return existing;
   Pool& pool = pool_of(key);
-  if (key.is_stream() ? pool.size >= kStreamsMax
-                      : pool.size >= kChannelsMax && !close_idle_channel(pool))
-    return nullptr;
+  if (!key.is_stream() && pool.size >= kChannelsMax && !close_idle_channel(pool)) return nullptr;
   invalidate_caches();
   ++pool.size;
   const std::uint32_t number = next_stream_number_++;
@@ -58,7 +79,8 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   Writer w(bytes);
   encode(wire::KcpStreamOpen{.kind = key.kind, .channel = key.channel, .stream = key.stream}, w);
   auto kcp_stream = std::make_unique<KcpSendStream>(number, key, w.written(), budget_);
-  out_by_key_.emplace(key, number);
+  out_by_key_.insert(find_by_key(out_by_key_, key), kcp_stream.get());
+  track(*kcp_stream, 0);
   return out_.emplace(number, std::move(kcp_stream)).first->second.get();
 }
 
@@ -68,11 +90,13 @@ Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {
 }
 
 bool Channels::close_idle_channel(Pool& pool) {
-  const auto idle = std::ranges::find_if(out_, [&](const auto& entry) {
-    return &pool_of(entry.second->key()) == &pool && entry.second->is_idle();
-  });
-  pool.awaits_idle = idle == out_.end();
-  if (!pool.awaits_idle) reset_stream(idle->first);
+  const KcpSendStream* oldest = nullptr;
+  for (const KcpSendStream* kcp_stream : outgoing_channels()) {
+    if (&pool_of(kcp_stream->key()) != &pool || !kcp_stream->is_idle()) continue;
+    if (!oldest || kcp_stream->number() < oldest->number()) oldest = kcp_stream;
+  }
+  pool.awaits_idle = oldest == nullptr;
+  if (oldest) reset_stream(oldest->number());
   return !pool.awaits_idle;
 }
 
@@ -96,12 +120,14 @@ Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::u
   std::array<std::byte, wire::kMessageHeaderBytes> header{};
   Writer w(header);
   encode(wire::MessageHeader{static_cast<std::uint32_t>(body_size), id}, w);
-  if (kcp_stream->can_accept(size) && kcp_stream->push(header, prefix, payload)) return {};
+  const std::size_t outstanding_before = kcp_stream->outstanding();
+  if (kcp_stream->can_accept(size) && kcp_stream->push(header, prefix, payload)) {
+    track(*kcp_stream, outstanding_before);
+    return {};
+  }
   kcp_stream->mark_blocked(size);
   return Fail(SendError::kWouldBlock);
 }
-
-bool Channels::open_stream(const KcpStreamKey& key) { return find_or_open_stream(key) != nullptr; }
 
 void Channels::close_stream(const KcpStreamKey& key) {
   KcpSendStream* kcp_stream = find_stream(key);
@@ -116,8 +142,11 @@ void Channels::reset_stream(std::uint32_t number) {
   const auto it = out_.find(number);
   (void)send_control(wire::ControlType::kKcpStreamReset,
                      wire::to_bytes(wire::KcpStreamReset{number}));
-  --pool_of(it->second->key()).size;
-  out_by_key_.erase(it->second->key());
+  const KcpStreamKey& key = it->second->key();
+  --pool_of(key).size;
+  if (!key.is_background()) outstanding_ -= it->second->outstanding();
+  out_by_key_.erase(find_by_key(out_by_key_, key));
+  sendable_.erase(number);
   out_.erase(it);
 }
 
@@ -174,7 +203,9 @@ bool Channels::is_control_frame(ConstBytes body) {
 Result<void, Channels::Drop> Channels::handle_window_segment(const kcp::Segment& segment) {
   KcpSendStream* kcp_stream = find_outgoing(segment.conv.value());
   if (!kcp_stream) return Fail(Drop::kUnknownStream);
+  const std::size_t outstanding_before = kcp_stream->outstanding();
   if (!kcp_stream->handle_segment(segment)) return Fail(Drop::kRejected);
+  track(*kcp_stream, outstanding_before);
   after_ack(*kcp_stream);
   return {};
 }
@@ -213,29 +244,45 @@ void Channels::handle_timeout(Instant now) {
   for (const auto& control : controls_) {
     if (control) control->out.handle_timeout(now);
   }
-  for (auto& [number, kcp_stream] : out_) kcp_stream->handle_timeout(now);
+  if (probe_at_ && *probe_at_ <= now) handle_probe_timeout(now);
 }
 
+void Channels::handle_probe_timeout(Instant now) {
+  probe_at_.reset();
+  for (const auto& [number, kcp_stream] : out_) {
+    kcp_stream->handle_timeout(now);
+    track(*kcp_stream, kcp_stream->outstanding());
+    probe_at_ = earlier(probe_at_, kcp_stream->next_timeout());
+  }
+  if (probe_at_)
+    probe_at_ = std::max(*probe_at_, now + kProbeScanIntervalPerStream * std::ssize(out_));
+}
+
+// Byte streams never wait for the budget: they make progress within their guaranteed bytes.
 void Channels::handle_budget_freed() {
   invalidate_caches();
-  for_each_incoming([&](Incoming& kcp_stream) {
+  std::vector<std::uint32_t> numbers;  // after_receive() may erase streams
+  for (const Incoming* kcp_stream : incoming_channels()) numbers.push_back(kcp_stream->number());
+  std::ranges::sort(numbers);
+  for (const std::uint32_t number : numbers) {
+    const auto found = in_.find(number);
+    if (found == in_.end()) continue;
+    Incoming& kcp_stream = *found->second;
     const bool was_ready = kcp_stream.is_ready();
     kcp_stream.pull();
-    if (!was_ready && kcp_stream.is_ready()) after_receive(kcp_stream);  // O(streams)
-  });
-  for (auto& [number, kcp_stream] : out_) {
+    track(kcp_stream);
+    if (!was_ready && kcp_stream.is_ready()) after_receive(kcp_stream);
+  }
+  for (KcpSendStream* kcp_stream : outgoing_channels()) {
     if (kcp_stream->take_writable()) emit_writable(*kcp_stream);
   }
 }
 
 std::optional<Instant> Channels::next_timeout() const {
-  if (cached_timeout_) return *cached_timeout_;
-  auto out = stall_check_at_;
+  auto out = earlier(stall_check_at_, probe_at_);
   for (const auto& control : controls_) {
     if (control) out = earlier(out, control->out.next_timeout());
   }
-  for (const auto& [number, kcp_stream] : out_) out = earlier(out, kcp_stream->next_timeout());
-  cached_timeout_ = out;
   return out;
 }
 
@@ -245,23 +292,12 @@ Instant Channels::last_progress(std::string_view channel) const {
     return control ? std::max(control->progressed_at, control->out.progressed_at()) : Instant{};
   }
   Instant out{};
-  for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->key && kcp_stream->key->channel == channel)
-      out = std::max(out, kcp_stream->progressed_at);
+  for (const Incoming* kcp_stream : incoming_channels()) {
+    if (kcp_stream->key->channel == channel) out = std::max(out, kcp_stream->progressed_at);
   }
-  for (const auto& [number, kcp_stream] : out_) {
+  for (const KcpSendStream* kcp_stream : outgoing_channels()) {
     if (kcp_stream->key().channel == channel) out = std::max(out, kcp_stream->progressed_at());
   }
-  return out;
-}
-
-std::size_t Channels::outstanding_messages() const {
-  if (outstanding_) return *outstanding_;
-  std::size_t out = 0;
-  for (const auto& [number, kcp_stream] : out_) {
-    if (!kcp_stream->key().is_background()) out += kcp_stream->outstanding();
-  }
-  outstanding_ = out;
   return out;
 }
 

@@ -11,6 +11,8 @@
 // control streams are exempt from the budget, since their ACKs are what frees it.
 // Sans-I/O; memory is bounded by the channel windows and the MemoryBudget.
 //
+// Two nodes can have thousands of byte streams, so handling a packet never visits all of them.
+//
 // A sender may reset a stream (abandon_unacked). The receiver keeps complete messages, and the
 // channel's next message opens a new stream.
 #pragma once
@@ -20,8 +22,10 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <variant>
 
+#include "base/flat_set.h"
 #include "base/pop_front.h"
 #include "node/channels/kcp_receive_stream.h"
 #include "node/channels/kcp_send_stream.h"
@@ -36,11 +40,9 @@ namespace ginnel::node {
 // KCP streams for channels, per direction. A further channel replaces an idle one, or waits for
 // one. Replies and `kv` have as many again, so that stalled channels cannot block them.
 inline constexpr std::size_t kChannelsMax = 64;
-// Byte streams between two nodes, opened by either side, in addition to kChannelsMax.
-inline constexpr std::size_t kStreamsMax = 256;
 // Further incoming KCP streams are not acknowledged until another one ends. Replies and `kv` have
-// kChannelsMax more.
-inline constexpr std::size_t kIncomingMax = kChannelsMax + kStreamsMax;
+// kChannelsMax more. A byte stream counts only until admit_stream().
+inline constexpr std::size_t kIncomingMax = kChannelsMax + 256;
 // Cancellations remembered for messages not yet at the head of their channel. Beyond this the
 // lowest ID is evicted, and its message is delivered after all.
 inline constexpr std::size_t kCancelledMax = 1024;
@@ -136,12 +138,16 @@ class Channels {
   // referenced until the message is acknowledged or abandoned.
   Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes prefix,
                                const Payload& payload);
-  // Opens our direction of a byte stream. Returns false at kStreamsMax.
-  bool open_stream(const KcpStreamKey& key);
+  // Opens our direction of a byte stream. The caller limits their number.
+  void open_stream(const KcpStreamKey& key) { (void)find_or_open_stream(key); }
+  std::size_t outgoing_byte_streams() const { return byte_stream_pool_.size; }
+  // Exempts the peer's direction of a byte stream from kIncomingMax, since the caller now counts
+  // it.
+  void admit_stream(const KcpStreamKey& key);
   // Removes the stream once all data is acknowledged.
   void close_stream(const KcpStreamKey& key);
   // Returns false once an outgoing stream was drained or reset.
-  bool has_outgoing(const KcpStreamKey& key) const { return out_by_key_.contains(key); }
+  bool has_outgoing(const KcpStreamKey& key) const { return find_stream(key) != nullptr; }
   // Resets an outgoing stream, dropping in-flight data.
   void abort_stream(const KcpStreamKey& key);
   // Drops all further data of an incoming stream. The caller must notify the peer, or it
@@ -191,6 +197,7 @@ class Channels {
   std::optional<ReceivedMessage> take(std::string_view channel) {
     return take({KcpStreamKind::kMessages, std::string(channel)});
   }
+  // Excludes byte streams.
   std::set<KcpStreamKey> readable_streams() const;
   // Handles a sender's cancellation: the message is dropped when it reaches the head of its
   // channel.
@@ -204,7 +211,8 @@ class Channels {
   void handle_reset(std::uint32_t number);
 
   // When data on `channel` last advanced while more was outstanding, in either direction. The empty
-  // name stands for the control stream. Timeouts of transfers are measured from this.
+  // name stands for the control stream, and byte streams do not count. Timeouts of transfers are
+  // measured from this.
   Instant last_progress(std::string_view channel) const;
 
   // Converts a kcp::to_timestamp() of the peer's clock, within 24 days of its latest data segment,
@@ -220,7 +228,7 @@ class Channels {
     return control_outstanding() + control_outstanding(wire::kLeaseKcpStream) +
            outstanding_messages();
   }
-  std::size_t outstanding_messages() const;
+  std::size_t outstanding_messages() const { return outstanding_; }
 
  private:
   using DataReceiveStream = KcpReceiveStream<wire::KcpStreamReader>;
@@ -232,6 +240,7 @@ class Channels {
 
     std::optional<KcpStreamKey> key{};  // set after OPEN has arrived
     bool is_reset = false;              // complete messages remain readable
+    bool is_admitted = false;
     Instant progressed_at{};
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
@@ -260,6 +269,7 @@ class Channels {
     // The first missing segment of each discarded stream. It is never acknowledged, so the sender
     // cannot take further data for delivered before it learns of the reset.
     std::map<std::uint32_t, kcp::Sn> streams;
+    std::size_t streams_max = kIncomingMax;  // grows, since all streams may be discarded at once
   };
 
   Tombstones& tombstones() {
@@ -278,15 +288,14 @@ class Channels {
   void reset_stream(std::uint32_t number);
   bool has_room_for(const kcp::Segment& first) const;
   Incoming* oldest_incoming(const KcpStreamKey& key) const;
-  // `visit` may erase streams.
-  template <class Visit>
-  void for_each_incoming(Visit visit) {
-    for (auto it = in_.begin(); it != in_.end();) {
-      const std::uint32_t number = it->first;
-      visit(*it->second);
-      it = in_.upper_bound(number);
-    }
-  }
+  void erase_incoming(std::uint32_t number);
+  // The streams that are not byte streams, of which there are few.
+  std::span<Incoming* const> incoming_channels() const;
+  std::span<KcpSendStream* const> outgoing_channels() const;
+  // Call after each change of a stream, to keep the indexes and totals current.
+  void track(const Incoming& kcp_stream);
+  void track(const KcpSendStream& kcp_stream, std::size_t outstanding_before);
+  void handle_probe_timeout(Instant now);
   void handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open);
   bool should_discard(const Incoming& kcp_stream);
   void update_readable(KcpStreamKey key);
@@ -303,17 +312,15 @@ class Channels {
   std::optional<kcp::Segment> poll_segment(Instant now, const Packet& packet, Writer& out);
   std::optional<kcp::Segment> poll_streams(Instant now, const Packet& packet, Writer& out,
                                            bool bulk);
-  void invalidate_caches() {
-    cached_timeout_.reset();
-    outstanding_.reset();
-    nothing_to_send_ = false;
-  }
+  void invalidate_caches() { nothing_to_send_ = false; }
 
   const Options options_;
   PeerBudget budget_;                                 // must outlive the streams
   std::array<std::unique_ptr<Control>, 2> controls_;  // by priority; created lazily
   std::map<std::uint32_t, std::unique_ptr<KcpSendStream>> out_;
-  std::map<KcpStreamKey, std::uint32_t> out_by_key_;
+  std::vector<KcpSendStream*> out_by_key_;  // sorted, so byte streams come last
+  FlatSet<std::uint32_t> sendable_;         // those of out_ that need polling
+  std::optional<Instant> probe_at_;         // when to look for window probes that are due
   Pool channel_pool_;
   Pool reply_pool_;
   Pool byte_stream_pool_;
@@ -321,19 +328,19 @@ class Channels {
   kcp::Timestamp peer_time_;              // of the latest data segment
   Instant peer_time_at_;                  // its arrival
   IncomingMap in_;
+  std::vector<Incoming*> in_by_key_;    // those that have a key, sorted by it and then by number
+  FlatSet<std::uint32_t> owes_window_;  // those of in_ that have a window update to send
   SeenKcpStreams seen_;
   std::unique_ptr<Tombstones> tombstones_;  // created lazily
   SentSegments in_flight_;                  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};
-  std::uint32_t frames_sent_ = 0;              // excluding control frames
-  mutable std::uint32_t cached_incoming_ = 0;  // last oldest_incoming() result, or 0
-  std::optional<Instant> stall_check_at_;      // set while a message may be partial
-  std::list<Event> events_;                    // an empty deque would use more memory
+  std::uint32_t frames_sent_ = 0;          // excluding control frames
+  std::uint32_t admitted_ = 0;             // among in_
+  std::optional<Instant> stall_check_at_;  // set while a message may be partial
+  std::list<Event> events_;                // an empty deque would use more memory
   std::uint64_t last_taken_ = 0;
-  // Cached because the node polls all sessions often and few of them change.
-  mutable std::optional<std::optional<Instant>> cached_timeout_;
-  mutable std::optional<std::size_t> outstanding_;  // outstanding_messages()
+  std::size_t outstanding_ = 0;  // see outstanding_messages()
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
 };

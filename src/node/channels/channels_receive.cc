@@ -2,6 +2,17 @@
 #include "node/channels/channels.h"
 
 namespace ginnel::node {
+namespace {
+
+// Returns the first stream that does not sort before `key` and `number`.
+auto find_incoming(const auto& sorted, const KcpStreamKey& key, std::uint32_t number) {
+  return std::ranges::partition_point(sorted, [&](const auto* kcp_stream) {
+    const auto order = *kcp_stream->key <=> key;
+    return std::is_lt(order) || (std::is_eq(order) && kcp_stream->number() < number);
+  });
+}
+
+}  // namespace
 
 Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
                                                            const kcp::Segment& segment) {
@@ -35,7 +46,9 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
   const bool was_ready = kcp_stream.is_ready();
   const kcp::Sn una = kcp_stream.una();
-  if (!kcp_stream.handle_segment(segment)) return Fail(Drop::kRejected);
+  const bool is_accepted = kcp_stream.handle_segment(segment);
+  track(kcp_stream);
+  if (!is_accepted) return Fail(Drop::kRejected);
   if (kcp_stream.has_partial_message()) {
     if (kcp_stream.una() != una) kcp_stream.progressed_at = now;
     if (!stall_check_at_) stall_check_at_ = now + kStallTimeout;
@@ -58,10 +71,33 @@ Instant Channels::to_local(std::uint32_t peer_ms) const {
   return peer_time_at_ + std::chrono::milliseconds(kcp::Timestamp(peer_ms) - peer_time_);
 }
 
+void Channels::track(const Incoming& kcp_stream) {
+  if (kcp_stream.owes_window_update()) owes_window_.insert(kcp_stream.number());
+}
+
+std::span<Channels::Incoming* const> Channels::incoming_channels() const {
+  const auto is_channel = [](const Incoming* kcp_stream) { return !kcp_stream->key->is_stream(); };
+  return {in_by_key_.begin(), std::ranges::partition_point(in_by_key_, is_channel)};
+}
+
+void Channels::erase_incoming(std::uint32_t number) {
+  const auto entry = in_.extract(number);
+  const Incoming& kcp_stream = *entry.mapped();
+  if (kcp_stream.key) in_by_key_.erase(find_incoming(in_by_key_, *kcp_stream.key, number));
+  if (kcp_stream.is_admitted) --admitted_;
+  owes_window_.erase(number);
+}
+
+void Channels::admit_stream(const KcpStreamKey& key) {
+  Incoming* kcp_stream = oldest_incoming(key);
+  if (kcp_stream && !std::exchange(kcp_stream->is_admitted, true)) ++admitted_;
+}
+
 // Whether a new stream may start with this segment.
 bool Channels::has_room_for(const kcp::Segment& first) const {
-  if (in_.size() < kIncomingMax) return true;
-  if (in_.size() >= kIncomingMax + kChannelsMax) return false;
+  const std::size_t count = in_.size() - admitted_;
+  if (count < kIncomingMax) return true;
+  if (count >= kIncomingMax + kChannelsMax) return false;
   if (first.sn == kcp::Sn(0)) {
     wire::KcpStreamReader reader;
     reader.feed(
@@ -69,10 +105,10 @@ bool Channels::has_room_for(const kcp::Segment& first) const {
     const auto open = reader.take_open();
     if (open && KcpStreamKey{open->kind, open->channel}.uses_reserve()) return true;
   }
-  const auto is_other = [](const auto& entry) {
-    return !entry.second->key || !entry.second->key->uses_reserve();
-  };
-  return std::ranges::count_if(in_, is_other) < std::ptrdiff_t{kIncomingMax};
+  const auto reserved = std::ranges::count_if(incoming_channels(), [](const Incoming* kcp_stream) {
+    return kcp_stream->key->uses_reserve();
+  });
+  return count - static_cast<std::size_t>(reserved) < kIncomingMax;
 }
 
 void Channels::release_stalled(Instant now) {
@@ -87,6 +123,7 @@ void Channels::release_stalled(Instant now) {
 void Channels::after_receive(Incoming& kcp_stream) {
   if (const auto open = kcp_stream.decoder().take_open()) handle_open(kcp_stream, *open);
   while (kcp_stream.is_ready() && should_discard(kcp_stream)) (void)kcp_stream.take();
+  track(kcp_stream);
   if (kcp_stream.key) update_readable(*kcp_stream.key);
 }
 
@@ -101,32 +138,27 @@ bool Channels::should_discard(const Incoming& kcp_stream) {
 // arrived yet.
 void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open) {
   kcp_stream.key = KcpStreamKey{open.kind, open.channel, open.stream};
-  cached_incoming_ = 0;
+  in_by_key_.insert(find_incoming(in_by_key_, *kcp_stream.key, kcp_stream.number()), &kcp_stream);
   if (kcp_stream.key->uses_reserve()) {
     kcp_stream.use_reply_reserve();
     kcp_stream.pull();
   }
   if (kcp_stream.key->is_stream()) {
     kcp_stream.mark_byte_stream();
+    kcp_stream.pull();
     return events_.push_back(KcpStreamOpened{*kcp_stream.key});
   }
-  for (auto& [number, other] : in_) {
+  for (Incoming* other : incoming_channels()) {
+    const std::uint32_t number = other->number();
     if (other->key == kcp_stream.key && number < kcp_stream.number()) other->is_reset = true;
     if (other->key == kcp_stream.key && number > kcp_stream.number()) kcp_stream.is_reset = true;
   }
 }
 
-// Returns the stream to read next for `key`. Cached because one frame can complete a million
-// messages.
+// Returns the stream to read next for `key`.
 Channels::Incoming* Channels::oldest_incoming(const KcpStreamKey& key) const {
-  if (const auto last = in_.find(cached_incoming_); last != in_.end() && last->second->key == key)
-    return last->second.get();
-  for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->key != key) continue;
-    cached_incoming_ = number;
-    return kcp_stream.get();
-  }
-  return nullptr;
+  const auto found = find_incoming(in_by_key_, key, 0);
+  return found != in_by_key_.end() && (*found)->key == key ? *found : nullptr;
 }
 
 // Removes drained reset streams of `key` and emits MessageArrived if needed. A newer stream waits
@@ -138,7 +170,7 @@ void Channels::update_readable(const KcpStreamKey key) {
       if (first->take_ready_event()) emit_arrived(key);
       return;
     }
-    in_.erase(first->number());
+    erase_incoming(first->number());
   }
 }
 
@@ -157,7 +189,7 @@ void Channels::handle_reset(std::uint32_t number) {
   }
   const auto key = found->second->key;
   if (!key) {
-    in_.erase(found);
+    erase_incoming(number);
   } else if (!found->second->is_reset) {
     found->second->is_reset = true;
     update_readable(*key);
@@ -166,20 +198,19 @@ void Channels::handle_reset(std::uint32_t number) {
 
 void Channels::discard_stream(const KcpStreamKey& key) {
   invalidate_caches();
-  std::erase_if(in_, [&](const auto& entry) {
-    const auto& [number, kcp_stream] = entry;
-    if (kcp_stream->key != key) return false;
-    auto& discarded = tombstones().streams;
-    if (!kcp_stream->is_reset) discarded.emplace(number, kcp_stream->una());
-    if (discarded.size() > kIncomingMax) discarded.erase(discarded.begin());
-    return true;
-  });
+  while (const Incoming* kcp_stream = oldest_incoming(key)) {
+    Tombstones& kept = tombstones();
+    kept.streams_max = std::max(kept.streams_max, kIncomingMax + admitted_);
+    if (!kcp_stream->is_reset) kept.streams.emplace(kcp_stream->number(), kcp_stream->una());
+    if (kept.streams.size() > kept.streams_max) kept.streams.erase(kept.streams.begin());
+    erase_incoming(kcp_stream->number());
+  }
 }
 
 std::set<KcpStreamKey> Channels::readable_streams() const {
   std::set<KcpStreamKey> out;
-  for (const auto& [number, kcp_stream] : in_) {
-    if (kcp_stream->is_ready() && oldest_incoming(*kcp_stream->key) == kcp_stream.get())
+  for (const Incoming* kcp_stream : incoming_channels()) {
+    if (kcp_stream->is_ready() && oldest_incoming(*kcp_stream->key) == kcp_stream)
       out.insert(*kcp_stream->key);
   }
   return out;
@@ -196,7 +227,7 @@ void Channels::cancel(std::uint64_t id) {
   if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
   cancelled.insert(id);
   // If the message is not at the head of a stream, it is dropped when it gets there.
-  for (const auto& [number, kcp_stream] : in_) {
+  for (Incoming* kcp_stream : incoming_channels()) {
     if (kcp_stream->is_ready() && kcp_stream->peek().header.message_id == id &&
         should_discard(*kcp_stream)) {
       (void)kcp_stream->take();

@@ -806,7 +806,7 @@ TEST_F(ChannelsTest, UnacknowledgedWindowUpdatesAreBounded) {
 
 TEST_F(ChannelsTest, DiscardedStreamWithholdsOneAcknowledgment) {
   const KcpStreamKey key{KcpStreamKind::kStream, "logs", 1};
-  ASSERT_TRUE(a_->channels->open_stream(key));
+  a_->channels->open_stream(key);
   run(1s);
   b_->channels->discard_stream(key);
   ASSERT_TRUE(a_->channels->send(key, 0, filled(5000, 1)));
@@ -870,7 +870,7 @@ TEST_F(ChannelsTest, ProbesAndDuplicatesAreNoProgress) {
 
 TEST_F(ChannelsTest, StalledApplicationDoesNotBlockTheKeyValueStore) {
   // Exhausts the streams, and the quotas at both ends.
-  for (std::size_t i = 0; i < kStreamsMax; ++i) {
+  for (std::size_t i = 0; i < kIncomingMax - kChannelsMax; ++i) {
     const KcpStreamKey key{KcpStreamKind::kStream, "bytes", i + 1};
     ASSERT_TRUE(a_->channels->send(key, 0, bytes_of("x")));
   }

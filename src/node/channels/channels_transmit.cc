@@ -1,6 +1,7 @@
 // Send side of Channels: frame scheduling and packet outcomes.
 #include <algorithm>
 
+#include "base/timers.h"
 #include "node/channels/channels.h"
 
 namespace ginnel::node {
@@ -12,7 +13,6 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   if (nothing_to_send_ || !packet.permit.allows_urgent) return 0;
   if (in_flight_.size() >= kSegmentsInFlightMax) return 0;
   frame_bytes_max_ = std::max(frame_bytes_max_, static_cast<std::uint16_t>(packet.frame_bytes));
-  cached_timeout_.reset();
   Writer out(buffer.subspan(std::min(buffer.size(), kFramePrefixBytes)));
   const auto segment = poll_segment(now, packet, out);
   if (!segment) {
@@ -38,8 +38,12 @@ std::optional<kcp::Segment> Channels::poll_segment(Instant now, const Packet& pa
     if (!control) continue;
     if (auto segment = control->in.poll_segment(out)) return segment;
   }
-  for (const auto& [number, kcp_stream] : in_) {
-    if (auto segment = kcp_stream->poll_segment(out)) return segment;
+  if (owes_window_.size() > 0) {
+    const std::uint32_t number = *owes_window_.begin();
+    if (auto segment = in_.at(number)->poll_segment(out)) {
+      owes_window_.erase(number);
+      return segment;
+    }
   }
   for (const auto& control : controls_) {
     if (!control || (control->out.is_bulk() && !packet.permit.allows_bulk)) continue;
@@ -59,15 +63,25 @@ std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& pa
   const std::size_t packet_bytes =
       bulk && !packet.is_probe ? packet.frame_bytes - kFramePrefixBytes : kBaseKcpPacketBytes;
   std::uint32_t& last_served = last_served_[bulk ? 1 : 0];
-  auto next = out_.upper_bound(last_served);
-  for (std::size_t i = 0; i < out_.size(); ++i, ++next) {
-    if (next == out_.end()) next = out_.begin();
-    KcpSendStream& kcp_stream = *next->second;
+  std::uint32_t number = last_served;
+  std::size_t misfits = 0;
+  // In a packet that is nearly full, the search for a segment that fits is cut short.
+  for (std::size_t left = sendable_.size(); left > 0 && misfits < kChannelsMax; --left) {
+    const auto next = std::ranges::upper_bound(sendable_, number);
+    number = next == sendable_.end() ? *sendable_.begin() : *next;
+    KcpSendStream& kcp_stream = *out_.at(number);
     if (kcp_stream.is_bulk() != bulk) continue;
     if (packet.is_control_only && !kcp_stream.key().is_kv()) continue;
     kcp_stream.set_bdp(packet.permit.bdp_bytes, packet.permit.is_lossy);
-    if (auto segment = kcp_stream.poll_segment(now, packet_bytes, out)) {
-      last_served = next->first;
+    const auto segment = kcp_stream.poll_segment(now, packet_bytes, out);
+    probe_at_ = earlier(probe_at_, kcp_stream.next_timeout());
+    if (!kcp_stream.needs_poll()) {
+      sendable_.erase(number);
+    } else if (!segment) {
+      ++misfits;
+    }
+    if (segment) {
+      last_served = number;
       ++frames_sent_;
       return segment;
     }
@@ -80,8 +94,8 @@ bool Channels::has_unsent() const {
     return control && control->out.has_data_to_send();
   };
   return std::ranges::any_of(controls_, has_data) ||
-         std::ranges::any_of(out_,
-                             [](const auto& entry) { return entry.second->has_data_to_send(); });
+         std::ranges::any_of(
+             sendable_, [&](std::uint32_t number) { return out_.at(number)->has_data_to_send(); });
 }
 
 bool Channels::handle_outcome(Instant now, const recovery::PacketOutcome& outcome) {
@@ -108,15 +122,19 @@ void Channels::handle_segment_outcome(Instant now, const SentSegment& segment, b
   if (segment.cmd == kcp::Cmd::kPush) {
     KcpSendStream* kcp_stream = find_outgoing(segment.kcp_stream);
     if (!kcp_stream) return;
+    const std::size_t outstanding_before = kcp_stream->outstanding();
     kcp_stream->handle_outcome(segment.sn, is_lost);
+    track(*kcp_stream, outstanding_before);
     if (is_lost) return;
     kcp_stream->record_progress(now);
     after_ack(*kcp_stream);
   } else if (segment.cmd == kcp::Cmd::kWins && is_lost) {
     if (wire::is_control_stream(segment.kcp_stream))
       return control(segment.kcp_stream).in.request_window_update();
-    if (const auto found = in_.find(segment.kcp_stream); found != in_.end())
+    if (const auto found = in_.find(segment.kcp_stream); found != in_.end()) {
       found->second->request_window_update();
+      track(*found->second);
+    }
   }
 }
 

@@ -113,14 +113,18 @@ ConstBytes KcpReceiveStream<Decoder>::decode(ConstBytes bytes) {
 template <class Decoder>
 bool KcpReceiveStream<Decoder>::charge_message() {
   const std::size_t size = decoder_.message_size();
+  const bool is_chunk = is_byte_stream_ && size <= wire::kMessageHeaderBytes + kStreamChunkBytes;
   if (is_ready()) {
     const bool has_room = size + kPeerWindowBytes / 2 <= budget_.window_available();
     if (size < kDecodeAheadBytesMin || size > kChannelWindowMax || !has_room) return false;
     budget_.charge_window(size);
+  } else if (is_chunk) {
+    release(charge_);  // of a first chunk that stalled before the stream's kind was known
+    budget_.charge_window(size);
   } else if (!budget_.try_charge_receive(size - charge_.bytes, extra_quota_)) {
     return false;
   }
-  charge_ = {.bytes = static_cast<std::uint32_t>(size), .is_window = is_ready()};
+  charge_ = {.bytes = static_cast<std::uint32_t>(size), .is_window = is_ready() || is_chunk};
   return true;
 }
 

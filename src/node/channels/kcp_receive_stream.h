@@ -8,7 +8,8 @@
 // The budget is charged for a whole message as soon as its header is read. Charging incrementally
 // could deadlock, with partial messages filling the budget. A stalled message gives up the
 // reservation for its missing bytes until more arrive. The most recently charged message can always
-// complete. Messages behind an unread one are charged to the window instead.
+// complete. Messages behind an unread one are charged to the window instead, and so are the
+// chunks of byte streams: a few hundred paused ones would otherwise hold the peer's whole quota.
 #pragma once
 #include <list>
 #include <map>
@@ -43,6 +44,7 @@ class KcpReceiveStream {
   void mark_byte_stream() { is_byte_stream_ = true; }
 
   void request_window_update() { owes_window_update_ = true; }
+  bool owes_window_update() const { return owes_window_update_; }
   // Writes a WINS segment if one is due and fits, and returns its header.
   std::optional<kcp::Segment> poll_segment(Writer& out);
 

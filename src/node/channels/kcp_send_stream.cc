@@ -104,7 +104,7 @@ bool KcpSendStream::has_data_to_send() const {
 }
 
 void KcpSendStream::handle_timeout(Instant now) {
-  if (probe_.flush(now, window_end_ <= una_ && !queued_.empty())) owes_probe_ = true;
+  if (probe_.flush(now, is_window_closed())) owes_probe_ = true;
 }
 
 std::optional<kcp::Segment> KcpSendStream::poll_segment(Instant now, std::size_t packet_bytes,

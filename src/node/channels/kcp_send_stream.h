@@ -75,6 +75,10 @@ class KcpSendStream {
   // `packet_bytes`, including the header. A retransmitted one keeps its size.
   std::optional<kcp::Segment> poll_segment(Instant now, std::size_t packet_bytes, Writer& out);
   bool has_data_to_send() const;
+  // Whether poll_segment() has a segment to write, or must start or stop the window probes.
+  bool needs_poll() const {
+    return has_data_to_send() || owes_probe_ || is_window_closed() != next_timeout().has_value();
+  }
 
   // Unacknowledged bytes, including message headers.
   std::size_t outstanding() const { return outstanding_; }
@@ -120,6 +124,7 @@ class KcpSendStream {
     std::uint32_t transmissions = 0;
   };
 
+  bool is_window_closed() const { return window_end_ <= una_ && !queued_.empty(); }
   bool is_under_pressure() const;
   std::size_t window() const;  // the limit of outstanding_
   std::size_t guaranteed_bytes() const;

@@ -104,10 +104,11 @@ struct Config : Settings {
   // The node watches all nodes, and all that a rule lets it reach, only up to this many. With 0,
   // everything is looked up on demand.
   std::uint32_t watch_limit = 256;
-  bool connect_eagerly = false;    // watch all nodes, and connect to the online ones up front
-  bool stop_without_hubs = false;  // block peer traffic while no hub is reachable
-  bool lan_discovery = false;      // the driver must serve Node::lan_discovery()
-  std::size_t tun_mtu = 1392;      // bytes
+  bool connect_eagerly = false;      // watch all nodes, and connect to the online ones up front
+  bool stop_without_hubs = false;    // block peer traffic while no hub is reachable
+  bool lan_discovery = false;        // the driver must serve Node::lan_discovery()
+  std::size_t tun_mtu = 1392;        // bytes
+  std::size_t streams_max = 16'384;  // byte streams; see streams_for_memory()
   // Enables gossip. The node fills in the name and address.
   std::optional<swim::Config> gossip;
   // The driver encrypts and decrypts data on its own threads; see ForwardingControl.

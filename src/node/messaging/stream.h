@@ -10,8 +10,9 @@
 
 namespace ginnel::node {
 
-// Stream data is sent in messages of at most this size. Only complete messages are readable.
-inline constexpr std::size_t kStreamChunkBytes = std::size_t{32} << 10;
+// Compatibility with 0.3: it stops acknowledging KCP streams, even those of messages, soon after
+// this many byte streams.
+inline constexpr std::size_t kLegacyStreamsMax = 256;
 inline constexpr std::size_t kPendingOpensMax = 1024;
 // Prevents an unresponsive peer from starving the others.
 inline constexpr std::size_t kPendingOpensPerPeerMax = kPendingOpensMax / 2;

@@ -40,7 +40,7 @@ Error reset_error(Code code, const std::string& channel) {
   switch (code) {
     case Code::kNotServed:
       return {Errc::kNotServed, "the peer has no stream handler for channel " + channel, ""};
-    case Code::kRejected: return {Errc::kRefused, "the peer is not accepting more streams", ""};
+    case Code::kRejected: return {Errc::kRefused, "the peer has reached its connection limit", ""};
     case Code::kPeerTimeout: return {Errc::kUnreachable, "the peer abandoned the stream", ""};
     case Code::kDenied:
       return {Errc::kDenied, "denied by the peer's access rules", Remedy::kShowPeerPolicy};
@@ -48,6 +48,12 @@ Error reset_error(Code code, const std::string& channel) {
     case Code::kApplication: break;
   }
   return {Errc::kCancelled, "the peer reset the stream", ""};
+}
+
+// Compatibility with 0.3: see kLegacyStreamsMax.
+bool is_at_legacy_limit(const Session& session) {
+  return !session.hello.negotiated().is_current() &&
+         session.messages.channels->outgoing_byte_streams() >= kLegacyStreamsMax;
 }
 
 Error would_block() { return {Errc::kWouldBlock, "the stream is not ready", ""}; }
@@ -163,14 +169,33 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   if (!session) return std::nullopt;
   wake(*session);
   if (!session->is_ready() || !session->messages.channels) return std::nullopt;
-  const StreamId id{*peer, true, ids_.allocate()};
-  if (!session->messages.channels->open_stream(outgoing_key(id, pending.channel))) {
-    return Error{Errc::kWouldBlock, "too many streams to this peer (limit 256)",
-                 "close unused streams"};
-  }
-  pending.id = id;
-  streams_.emplace(id, Stream(pending.channel));
+  if (!has_capacity(*session, pending.channel)) return limit_error(*session, pending.channel);
+  pending.id = StreamId{*peer, true, ids_.allocate()};
+  session->messages.channels->open_stream(outgoing_key(*pending.id, pending.channel));
+  add(*pending.id, pending.channel);
   return std::nullopt;
+}
+
+bool Streams::has_capacity(const Session& session, const std::string& channel) const {
+  return !is_at_legacy_limit(session) &&
+         quota_.has_capacity(config_.streams_max, *session.id, channel);
+}
+
+Error Streams::limit_error(const Session& session, const std::string& channel) const {
+  if (is_at_legacy_limit(session)) {
+    return {Errc::kLimit, "the peer runs Ginnel 0.3, which allows 256 streams",
+            "close unused streams, or upgrade the peer"};
+  }
+  return {Errc::kLimit,
+          "this node has reached its connection limit: it has " +
+              std::to_string(quota_.usage(*session.id, channel)) + " streams with this peer on " +
+              channel + ", and memory for " + std::to_string(config_.streams_max) + " in total",
+          "close unused streams"};
+}
+
+void Streams::add(const StreamId& id, const std::string& channel) {
+  streams_.emplace(id, Stream(channel));
+  quota_.add(id.peer, channel);
 }
 
 void Streams::retry_pending_opens(Instant now) {
@@ -224,13 +249,11 @@ void Streams::handle_opened(Session& session, const KcpStreamKey& kcp_stream) {
   if (!subscriptions_.contains({KcpStreamKind::kStream, subscription})) {
     return send_reset(id, kcp_stream.channel, Code::kNotServed);
   }
-  // A stream can outlive its KCP streams, so it needs its own limit.
-  const auto open = std::ranges::count_if(
-      entries_for_peer(streams_, id.peer),
-      [](const auto& entry) { return !entry.second.is_terminated() || entry.second.released; });
-  if (open >= std::ptrdiff_t{kIncomingMax})
+  if (streams_.contains(id)) return;
+  if (!has_capacity(session, kcp_stream.channel))
     return send_reset(id, kcp_stream.channel, Code::kRejected);
-  if (!streams_.try_emplace(id, Stream(kcp_stream.channel)).second) return;
+  add(id, kcp_stream.channel);
+  session.messages.channels->admit_stream(kcp_stream);
   emit(StreamIncoming{id, kcp_stream.channel});
 }
 
@@ -240,6 +263,7 @@ void Streams::handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream
   if (pending == pending_opens_.end() || pending->second.channel != kcp_stream.channel) {
     return send_reset(id, kcp_stream.channel, Code::kApplication);
   }
+  if (Channels* channels = use_channels(id)) channels->admit_stream(kcp_stream);
   complete_open(pending->first, id);
 }
 
@@ -254,9 +278,12 @@ void Streams::unsubscribe(std::string_view channel) {
 bool Streams::accept(const StreamId& id) {
   const auto it = streams_.find(id);
   Channels* channels = it != streams_.end() && !it->second.peer_read ? use_channels(id) : nullptr;
-  if (channels && channels->open_stream(outgoing_key(id, it->second.channel))) return true;
-  reject(id, Code::kRejected);
-  return false;
+  if (!channels || is_at_legacy_limit(*find(id.peer))) {
+    reject(id, Code::kRejected);
+    return false;
+  }
+  channels->open_stream(outgoing_key(id, it->second.channel));
+  return true;
 }
 
 void Streams::reject(const StreamId& id, Code code) {
@@ -503,7 +530,9 @@ void Streams::enforce_acl() {
 
 // References to the stream and its key stay valid for the rest of the call into the node.
 void Streams::retire(const StreamId& id) {
-  sessions_.retire(std::make_unique<decltype(streams_)::node_type>(streams_.extract(id)));
+  auto entry = std::make_unique<decltype(streams_)::node_type>(streams_.extract(id));
+  if (!entry->empty()) quota_.remove(id.peer, entry->mapped().channel);
+  sessions_.retire(std::move(entry));
 }
 
 void Streams::send_reset(const StreamId& id, const std::string& channel, Code code,

@@ -8,6 +8,7 @@
 #include "base/per_peer_quota.h"
 #include "node/messaging/message_ids.h"
 #include "node/messaging/stream.h"
+#include "node/messaging/stream_quota.h"
 #include "node/messaging/subscriptions.h"
 #include "proto/wire/acknowledgement.h"
 
@@ -25,7 +26,7 @@ class Streams : Component {
 
   // Emits one StreamOpened, tagged with `call`, within `timeout`. Succeeds once a remote
   // application accepts the stream. Errors: kNotServed, kRefused, kTimeout, kUnknownPeer,
-  // kWouldBlock, kUsage, kDenied (ACL), kHubUnreachable. For `avoided`, see ListenerSearch.
+  // kWouldBlock, kLimit, kUsage, kDenied (ACL), kHubUnreachable. For `avoided`, see ListenerSearch.
   void open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
             Nanoseconds timeout, std::set<Id> avoided = {});
   void cancel(std::uint64_t call);
@@ -82,6 +83,9 @@ class Streams : Component {
   void fail_attempt(std::uint64_t call, const Error& reason);
   PendingOpens::iterator find_pending_open(const StreamId& id);
   void handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream);
+  bool has_capacity(const Session& session, const std::string& channel) const;
+  Error limit_error(const Session& session, const std::string& channel) const;
+  void add(const StreamId& id, const std::string& channel);
   Channels* use_channels(const StreamId& id);
   void send_fin(const StreamId& id, Stream& stream);
   void handle_data(const StreamId& id);
@@ -100,8 +104,9 @@ class Streams : Component {
   Service<ChannelAcl> acl_;
   MessageIds& ids_;
   Subscriptions& subscriptions_;
-  std::map<StreamId, Stream> streams_;  // kStreamsMax per peer, plus unreleased ones
-  PendingOpens pending_opens_;          // by call
+  std::map<StreamId, Stream> streams_;
+  StreamQuota quota_;  // counts streams_, including failed ones that the application still holds
+  PendingOpens pending_opens_;  // by call
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

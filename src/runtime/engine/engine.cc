@@ -9,9 +9,11 @@
 #include "io/blocking.h"
 #include "io/clock.h"
 #include "io/entropy.h"
+#include "io/host.h"
 #include "io/underlay.h"
 #include "node/identity/epoch.h"
 #include "node/kv/kv_service.h"
+#include "node/messaging/stream_quota.h"
 #include "proto/recovery/tunables.h"
 #include "runtime/config/ports.h"
 #include "runtime/config/values.h"
@@ -184,6 +186,7 @@ node::Config Engine::core_config() const {
   out.peer_relay = config.relay.enable;
   out.forwarding_threads = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
+  out.streams_max = node::streams_for_memory(io::memory_limit_bytes());
   out.watch_limit = config.network.watch_limit;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
   out.metered = config.network.metered;

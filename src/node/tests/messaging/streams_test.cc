@@ -18,9 +18,45 @@ ByteVector pattern(std::size_t begin, std::size_t size) {
 
 class StreamsTest : public NodeTest {
  protected:
-  void start_peers() {
-    alice_ = join_and_start("alice");
-    bob_ = join_and_start("bob");
+  // One peer's share of it on one channel is 762, which is well beyond kIncomingMax.
+  static constexpr std::size_t kSmallLimit = 1000;
+  static constexpr std::size_t kSmallShare = 762;
+
+  std::shared_ptr<TestNode> start_with_limit(const std::string& name, std::size_t streams_max) {
+    auto [config, identity] = enroll(name);
+    config.streams_max = streams_max;
+    return start(std::move(config), std::move(identity), next_endpoint(), 5);
+  }
+  // Opens `count` streams to Bob, and returns how many ended with each result.
+  std::map<std::string, std::size_t> open_many(TestNode& from, std::string_view channel,
+                                               std::size_t count) {
+    std::map<std::string, std::size_t> results;
+    for (std::size_t left = count; left > 0;) {
+      std::size_t pending = std::min(left, kPendingOpensPerPeerMax);
+      left -= pending;
+      std::size_t next = from.events.size();
+      for (std::size_t i = 0; i < pending; ++i)
+        from.node->streams().open(wire_.now(), ++last_call_, "bob", channel, 1h);
+      EXPECT_TRUE(run(5s, [&] {
+        accept_all();
+        for (; next < from.events.size(); ++next) {
+          const auto* result = std::get_if<StreamOpened>(&from.events[next]);
+          if (!result) continue;
+          --pending;
+          ++results[result->stream ? "ok" : std::string(code_name(result->stream.error().code))];
+        }
+        return pending == 0;
+      }));
+    }
+    return results;
+  }
+  using Results = std::map<std::string, std::size_t>;
+  std::uint64_t last_call_ = 10'000;
+
+  void start_peers(std::size_t alice_limit = Config().streams_max,
+                   std::size_t bob_limit = Config().streams_max) {
+    alice_ = start_with_limit("alice", alice_limit);
+    bob_ = start_with_limit("bob", bob_limit);
     ASSERT_TRUE(
         wire_.run(3s, [&] { return sees_online(*alice_, "bob") && sees_online(*bob_, "alice"); }));
   }
@@ -285,9 +321,9 @@ TEST_F(StreamsTest, SurvivesTwentySecondOutage) {
 }
 
 TEST_F(StreamsTest, ClosedStreamsReleaseKcpStreams) {
-  start_peers();
+  start_peers(16, 16);
   bob_->node->streams().subscribe("logs");
-  for (std::uint64_t call = 1; call <= kStreamsMax + 8; ++call) {
+  for (std::uint64_t call = 1; call <= kIncomingMax + 8; ++call) {
     ASSERT_NO_FATAL_FAILURE(open(call));
     ASSERT_TRUE(transfer(*alice_, a_, *bob_, b_, 10, 5s));
     ASSERT_TRUE(transfer(*bob_, b_, *alice_, a_, 10, 5s));
@@ -296,20 +332,41 @@ TEST_F(StreamsTest, ClosedStreamsReleaseKcpStreams) {
   }
 }
 
-TEST_F(StreamsTest, RejectsOpenBeyondStreamLimit) {
-  start_peers();
+TEST_F(StreamsTest, RejectsOpenBeyondOwnLimit) {
+  start_peers(kSmallLimit);
   bob_->node->streams().subscribe("logs");
-  ASSERT_NO_FATAL_FAILURE(open(1));
-  for (std::uint64_t call = 2; call <= kStreamsMax; ++call) {
-    alice_->node->streams().open(wire_.now(), call, "bob", "logs", 10s);
-  }
-  alice_->node->streams().open(wire_.now(), 1000, "bob", "logs", 10s);
-  ASSERT_TRUE(run(5s, [&] {
-    accept_all();
-    return opened(*alice_, kStreamsMax) != nullptr;
-  }));
-  EXPECT_EQ(opened(*alice_, 1000)->stream.error().code, Errc::kWouldBlock);
+  ASSERT_NO_FATAL_FAILURE(open());
+  EXPECT_EQ(open_many(*alice_, "logs", kSmallShare + 9),
+            (Results{{"ok", kSmallShare - 1}, {"E_LIMIT", 10}}));
   EXPECT_TRUE(transfer(*alice_, a_, *bob_, b_, 1000, 5s));
+  alice_->node->streams().release(a_);
+  EXPECT_EQ(open_many(*alice_, "logs", 2), (Results{{"ok", 1}, {"E_LIMIT", 1}}));
+}
+
+TEST_F(StreamsTest, BusyPeerAndChannelLeaveStreamsForOthers) {
+  start_peers(Config().streams_max, kSmallLimit);
+  const auto carol = join_and_start("carol");
+  for (const char* channel : {"logs", "web", "health"}) bob_->node->streams().subscribe(channel);
+  EXPECT_EQ(open_many(*alice_, "logs", kSmallLimit),
+            (Results{{"ok", kSmallShare}, {"E_REFUSED", kSmallLimit - kSmallShare}}));
+  EXPECT_TRUE(open_many(*alice_, "web", 250).contains("E_REFUSED"));
+  EXPECT_EQ(open_many(*alice_, "health", 10), (Results{{"ok", 10}}));
+  EXPECT_EQ(open_many(*carol, "logs", 10), (Results{{"ok", 10}}));
+}
+
+TEST_F(StreamsTest, PausedStreamsDoNotBlockAnActiveOne) {
+  serve_and_open();
+  const std::size_t first = alice_->events.size();
+  ASSERT_EQ(open_many(*alice_, "logs", 600), (Results{{"ok", 600}}));
+  const ByteVector chunk(kStreamChunkBytes);
+  for (std::size_t i = first, end = alice_->events.size(); i < end; ++i) {
+    const auto* result = std::get_if<StreamOpened>(&alice_->events[i]);
+    if (!result) continue;
+    ASSERT_TRUE(alice_->node->streams().write(*result->stream, chunk));
+    if (i % 100 == 0) run(100ms);
+  }
+  run(5s);
+  EXPECT_TRUE(transfer(*alice_, a_, *bob_, b_, 1'000'000, 30s));
 }
 
 TEST_F(StreamsTest, OversizedChunkResetsStream) {
@@ -325,9 +382,9 @@ TEST_F(StreamsTest, OversizedChunkResetsStream) {
 }
 
 TEST_F(StreamsTest, AbandonedStreamsCountTowardLimit) {
-  start_peers();
+  start_peers(Config().streams_max, 16);
   bob_->node->streams().subscribe("logs");
-  for (std::uint64_t call = 1; call <= kStreamsMax + kChannelsMax; ++call) {
+  for (std::uint64_t call = 1; call <= 13; ++call) {
     ASSERT_NO_FATAL_FAILURE(open(call));
     ASSERT_TRUE(transfer(*bob_, b_, *alice_, a_, 10, 5s));
     alice_channels().abort_stream({KcpStreamKind::kStream, "logs", a_.number});
@@ -335,6 +392,18 @@ TEST_F(StreamsTest, AbandonedStreamsCountTowardLimit) {
   alice_->node->streams().open(wire_.now(), 1000, "bob", "logs", 10s);
   ASSERT_TRUE(run(5s, [&] { return opened(*alice_, 1000) != nullptr; }));
   EXPECT_EQ(opened(*alice_, 1000)->stream.error().code, Errc::kRefused);
+}
+
+TEST_F(StreamsTest, ResetStreamsCountUntilTheApplicationReleasesThem) {
+  start_peers(Config().streams_max, 16);
+  bob_->node->streams().subscribe("logs");
+  for (std::uint64_t call = 1; call <= 13; ++call) {
+    ASSERT_NO_FATAL_FAILURE(open(call));
+    alice_->node->streams().release(a_);
+  }
+  EXPECT_EQ(open_many(*alice_, "logs", 1), (Results{{"E_REFUSED", 1}}));
+  bob_->node->streams().release(b_);
+  EXPECT_EQ(open_many(*alice_, "logs", 1), (Results{{"ok", 1}}));
 }
 
 TEST_F(StreamsTest, ResetFreesReleasedStreamWithPendingFin) {
