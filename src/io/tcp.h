@@ -41,7 +41,7 @@ class TcpStream {
   IoResult read(Bytes out);
   IoResult peek(Bytes out);  // does not consume
   IoResult write(ConstBytes bytes);
-  // Sets TCP_NOTSENT_LOWAT, where it exists.
+  // Sets TCP_NOTSENT_LOWAT, where it exists, or the send buffer of a Unix socket.
   void limit_unsent(std::size_t bytes);
   // The connection fails if data stays unacknowledged this long.
   void set_user_timeout(Nanoseconds timeout);

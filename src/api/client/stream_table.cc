@@ -216,6 +216,11 @@ std::size_t StreamTable::unacknowledged(const State& stream) const {
   return static_cast<std::size_t>(written - std::min(stream.acknowledged, written));
 }
 
+std::size_t StreamTable::size() const {
+  const Guard lock(mutex_);
+  return streams_.size();
+}
+
 // --- Reading
 
 void StreamTable::apply(State& stream, broker::StreamData& received) {

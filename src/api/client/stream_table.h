@@ -37,6 +37,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   void reset(State& stream);
   void set_handler(State& stream, Direction direction, std::function<void()> handler);
   std::size_t unacknowledged(const State& stream) const;
+  std::size_t size() const;
   bool in_handler() const { return executor_->in_handler(); }
   // For a stream that stands in for a socket, whose user learns of aborts from that socket. `waker`
   // is called after every change, on any thread and under the mutex, until it is replaced.

@@ -5,6 +5,9 @@
 namespace ginnel::api {
 namespace {
 
+// Further connections get the small buffers that node::streams_for_memory() assumes.
+constexpr std::size_t kFullyBufferedStreamsMax = 256;
+
 bridge::Connection::IoResult to_io_result(const Result<std::size_t, Error>& size) {
   using Status = bridge::Connection::Status;
   if (size) return {*size > 0 ? Status::kOk : Status::kEof, *size};
@@ -44,6 +47,7 @@ StreamBridge::StreamBridge(io::EventLoop& loop, std::unique_ptr<bridge::Connecti
       stream_(*stream),
       splice_(std::move(socket), std::move(stream)),
       on_closed_(std::move(on_closed)) {
+  if (stream_.stream_count() > kFullyBufferedStreamsMax) splice_.use_small_buffers();
   socket_.set_waker([this] { advance(); });
   stream_.set_waker([this] { advance(); });
   advance();

@@ -28,6 +28,8 @@ class StreamConnection final : public bridge::Connection {
 
   // Whether read() has reported an orderly end.
   bool has_read_all() const { return has_read_all_; }
+  // The number of streams that the program has.
+  std::size_t stream_count() const { return handle_.table->size(); }
   Id peer() const { return stream_.peer(); }
   PeerIdentity identity() const { return handle_.table->identity(*handle_.state); }
   StreamTable::Status status() const { return handle_.table->status(*handle_.state); }

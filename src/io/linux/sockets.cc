@@ -110,7 +110,10 @@ void TcpStream::limit_received(std::size_t bytes) {
 }
 
 void TcpStream::limit_unsent(std::size_t bytes) {
-  set_option(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+  // A Unix socket has no data in flight, so its send buffer is the limit. The kernel doubles it.
+  if (!set_option(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes)) &&
+      errno == EOPNOTSUPP)
+    set_option(fd_.get(), SOL_SOCKET, SO_SNDBUF, static_cast<int>(bytes));
 }
 
 std::size_t TcpStream::unacknowledged() const {

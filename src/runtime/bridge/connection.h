@@ -32,6 +32,8 @@ class Connection {
   virtual void shutdown_write() = 0;
   /// Makes destruction reset the connection even after shutdown_write().
   virtual void reset_on_close() {}
+  /// Lets the kernel buffer only about this much of what is written.
+  virtual void limit_unsent(std::size_t) {}
 
   virtual bool is_connecting() const = 0;
   /// The errno value with which the connection failed, or 0.

@@ -26,6 +26,7 @@ class SocketConnection final : public Connection {
   IoResult write(ConstBytes bytes) override;
   void shutdown_write() override;
   void reset_on_close() override { socket_.reset_on_close(); }
+  void limit_unsent(std::size_t bytes) override { socket_.limit_unsent(bytes); }
   bool is_connecting() const override { return is_connecting_; }
   int error() const override { return error_; }
   bool has_input() const override { return io::wait_readable(socket_.fd(), 0ns); }

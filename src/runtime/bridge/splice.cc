@@ -1,5 +1,7 @@
 #include "runtime/bridge/splice.h"
 
+#include <array>
+
 #include "base/assert.h"
 #include "base/writer.h"
 
@@ -16,15 +18,17 @@ constexpr Nanoseconds kDrainPollIntervalMax = 1s;
 
 Splice::Direction::Direction(Connection& source, Connection& target, ConstBytes pending,
                              Framing framing)
-    : source_(source), target_(target), framing_(framing), pending_(buffer_.get(), pending.size()) {
+    : source_(source),
+      target_(target),
+      framing_(framing),
+      kept_(to_vector(pending)),
+      pending_(kept_) {
   GINNEL_ASSERT(pending.size() <= kBufferBytes);
-  std::ranges::copy(pending, buffer_.get());
 }
 
-Connection::IoResult Splice::Direction::fill_buffer() {
+Connection::IoResult Splice::Direction::fill(Bytes buffer) {
   using Status = Connection::Status;
   constexpr std::size_t kPrefixBytes = sizeof(std::uint32_t);
-  const Bytes buffer(buffer_.get(), kBufferBytes);
   if (framing_ == Framing::kNone) return source_.read(buffer);
   if (has_last_frame_) return {Status::kEof};
   const auto [status, size] = source_.read(buffer.subspan(kPrefixBytes));
@@ -34,24 +38,27 @@ Connection::IoResult Splice::Direction::fill_buffer() {
   return {Status::kOk, kPrefixBytes + size};
 }
 
-Splice::Step Splice::Direction::copy() {
+Splice::Step Splice::Direction::copy(Bytes buffer) {
   using Status = Connection::Status;
   if (has_ended_ || source_.is_connecting() || target_.is_connecting()) return Step::kBlocked;
   if (pending_.empty()) {
-    const auto [status, size] = fill_buffer();
+    const auto [status, size] = fill(buffer);
     if (status == Status::kWouldBlock) return Step::kBlocked;
     if (status == Status::kEof) target_.shutdown_write();
     has_ended_ = status != Status::kOk;
     if (has_ended_) return Step::kCopied;
-    pending_ = {buffer_.get(), size};
+    pending_ = buffer.first(size);
   }
   const auto [status, written] = target_.write(pending_);
   // The source may not read the target's last data until it has finished writing.
-  if (status == Status::kFailed) {
-    pending_ = {};
-    return Step::kDiscarded;
+  pending_ = status == Status::kFailed ? ConstBytes() : pending_.subspan(written);
+  if (pending_.empty()) {
+    kept_ = ByteVector();
+  } else if (kept_.empty()) {
+    kept_ = to_vector(pending_);
+    pending_ = kept_;
   }
-  pending_ = pending_.subspan(written);
+  if (status == Status::kFailed) return Step::kDiscarded;
   return written > 0 ? Step::kCopied : Step::kBlocked;
 }
 
@@ -66,11 +73,20 @@ Splice::Splice(std::unique_ptr<Connection> client, std::unique_ptr<Connection> s
       upload_(*client_, *server_, early_data, Framing::kNone),
       download_(*server_, *client_, {}, framing) {}
 
+void Splice::use_small_buffers() {
+  buffer_bytes_ = kSmallBufferBytes;
+  client_->limit_unsent(kSmallBufferBytes);
+  server_->limit_unsent(kSmallBufferBytes);
+}
+
 bool Splice::advance(Instant now) {
+  // Data passes through the stack, so that an idle connection holds no buffer.
+  std::array<std::byte, kBufferBytes> storage;
+  const Bytes buffer = Bytes(storage).first(buffer_bytes_);
   Step step = Step::kCopied;
   for (int copies = 0; copies < kCopiesPerTurn && step != Step::kBlocked; ++copies) {
-    step = upload_.copy();
-    step = std::max(step, download_.copy());
+    step = upload_.copy(buffer);
+    step = std::max(step, download_.copy(buffer));
     if (step == Step::kCopied) last_progress_ = now;
   }
   const bool is_open = check_ending(now);

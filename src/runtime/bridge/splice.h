@@ -8,7 +8,8 @@ namespace ginnel::bridge {
 
 class Splice {
  public:
-  static constexpr std::size_t kBufferBytes = 64 << 10;  ///< Per direction.
+  static constexpr std::size_t kBufferBytes = 64 << 10;  ///< Per direction, and only while blocked.
+  static constexpr std::size_t kSmallBufferBytes = 16 << 10;
   /// The time allowed without progress after a failure that has truncated the data.
   static constexpr Nanoseconds kDrainTimeout = 10s;
   /// The time allowed without progress after one direction has ended.
@@ -22,6 +23,8 @@ class Splice {
   Splice(std::unique_ptr<Connection> client, std::unique_ptr<Connection> server,
          ConstBytes early_data = {}, Framing framing = Framing::kNone);
 
+  /// Trades speed for a lower bound on memory, for a process with many connections.
+  void use_small_buffers();
   /// Call when a connection wakes and at next_timeout(). Returns false when the splice has ended.
   bool advance(Instant now);
   std::optional<Instant> next_timeout() const { return next_timeout_; }
@@ -33,22 +36,20 @@ class Splice {
   class Direction {
    public:
     Direction(Connection& source, Connection& target, ConstBytes pending, Framing framing);
-    Step copy();
+    Step copy(Bytes buffer);
     bool is_idle() const { return has_ended_ || (pending_.empty() && !source_.has_input()); }
     bool has_ended() const { return has_ended_; }
     // Returns true if nothing more can reach the target.
     bool is_drained() const;
 
    private:
-    Connection::IoResult fill_buffer();
+    Connection::IoResult fill(Bytes buffer);
 
     Connection& source_;
     Connection& target_;
     const Framing framing_;
-    // Left uninitialized, so that pages are committed only when used.
-    std::unique_ptr<std::byte[]> buffer_ =
-        std::make_unique_for_overwrite<std::byte[]>(kBufferBytes);
-    ConstBytes pending_;  // within buffer_
+    ByteVector kept_;     // what the target has not accepted at once
+    ConstBytes pending_;  // the rest of kept_
     bool has_last_frame_ = false;
     bool has_ended_ = false;
   };
@@ -58,6 +59,7 @@ class Splice {
 
   std::unique_ptr<Connection> client_, server_;
   Direction upload_, download_;
+  std::size_t buffer_bytes_ = kBufferBytes;
   bool has_failed_ = false;
   std::size_t unacknowledged_ = 0;  // as of the last drain()
   Instant last_progress_;
