@@ -672,7 +672,8 @@ typedef struct ginnel_identity {
 /** Receives the result of ginnel_whois. */
 typedef void (*ginnel_identity_fn)(void* user, const ginnel_identity* identity);
 /** Synchronously reports the peer behind a socket that was accepted from ginnel_listen. Fails with
- * GINNEL_E_UNKNOWN_PEER if the connection is not from a peer, or was truncated. */
+ * GINNEL_E_UNKNOWN_PEER if the connection is not from a peer, or was truncated. `node` may be NULL,
+ * as in a forked worker; see ginnel::whois(). */
 GINNEL_EXPORT int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
                                ginnel_error* error);
 /** Like ginnel_whois, given the socket's remote address: a path, optionally after "unix:". The
@@ -684,9 +685,18 @@ GINNEL_EXPORT int ginnel_whois_address(ginnel_node* node, const char* address,
 /** Connects to a port on which `peer`, which may be "@any", listens. The result has the `fd`. */
 GINNEL_EXPORT ginnel_future* ginnel_dial(ginnel_node* node, const char* peer, uint16_t port,
                                          int64_t timeout_ms);
-/** Dials `peer` for each connection to the Unix socket `path`, until the result is unsubscribed. */
+/** Options for ginnel_forward. */
+typedef struct ginnel_forward_options {
+  size_t size;        /**< Size of this struct. */
+  int64_t timeout_ms; /**< For dialing each connection. 0 selects 10 s. */
+} ginnel_forward_options;
+/** Initializer for a ginnel_forward_options that selects all defaults. */
+#define GINNEL_FORWARD_OPTIONS_INIT {sizeof(ginnel_forward_options), 0}
+/** Dials `peer` for each connection to the Unix socket `path`, until the result is unsubscribed.
+ * `options` may be NULL. */
 GINNEL_EXPORT ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer,
-                                                  uint16_t port, int64_t timeout_ms,
+                                                  uint16_t port,
+                                                  const ginnel_forward_options* options,
                                                   char path[GINNEL_SOCKET_PATH_SIZE],
                                                   ginnel_error* error);
 

@@ -305,14 +305,15 @@ class GINNEL_EXPORT Node {
                                          std::string_view text, std::chrono::nanoseconds timeout,
                                          IfUnserved unserved = IfUnserved::kFail);
 
-  /// Opens a stream, which the remote application must accept within `timeout`. At most 256 streams
-  /// can be open between two nodes. kAnyResponder selects the other node with a stream handler that
+  /// Opens a stream, which the remote application must accept within `timeout`. A node's memory
+  /// limits its streams, which count until they are destroyed.
+  /// kAnyResponder selects the other node with a stream handler that
   /// has the fewest streams from this one, and moves on if it refuses or is silent.
   ///
   /// Errors: kTimeout, kNotServed (no stream handler on this channel), kRefused (the peer is at its
-  /// limit), kUnknownPeer, kWouldBlock (256 streams open or 1024 opening), kUsage (invalid channel,
-  /// or `peer` is this node), kLimit (1024 streams are still held at either end), kDenied,
-  /// kHubUnreachable (the listeners are unknown), kClosed.
+  /// limit), kLimit (this node is), kUnknownPeer, kWouldBlock (512 are being opened to this peer),
+  /// kUsage (invalid channel, or `peer` is this node), kDenied, kHubUnreachable (the listeners are
+  /// unknown), kClosed.
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
 
@@ -334,16 +335,16 @@ class GINNEL_EXPORT Node {
   /// Connects to a port on which `peer` listens, and returns a TCP socket whose other end is this
   /// node. With kAnyResponder, listeners are tried until a server accepts the connection.
   ///
-  /// Errors: those of open_stream(), kRefused (the text says why), kFile (no descriptor or loopback
-  /// interface), kUsage (on Windows).
+  /// Errors: those of open_stream(), kRefused (the text says why), kLimit (also for descriptors),
+  /// kFile (no loopback interface), kUsage (on Windows).
   Future<Result<Socket, Error>> dial(std::string_view peer, std::uint16_t port,
                                      std::chrono::nanoseconds timeout);
   /// For clients that make their own connections: each one to the returned path is dialed to
-  /// `peer`. If that fails within `timeout`, it is closed and the reason is logged.
+  /// `peer`. If that fails, it is closed and the reason is logged.
   ///
   /// Errors: those of listen().
   Result<SocketPath, Error> forward(std::string_view peer, std::uint16_t port,
-                                    std::chrono::nanoseconds timeout = std::chrono::seconds(10));
+                                    const ForwardOptions& options = {});
 
   /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once. May wait
   /// up to 3 s for the hubs to look up an unknown peer.

@@ -22,12 +22,18 @@
 /// Node::close() refuses new connections and delivers what was written to the sockets. It waits for
 /// both sides to end each accepted connection, even an idle one, but no longer than the linger
 /// time. It does not wake a thread in accept(); shutdown() of the listening socket does.
-/// Node::flush() does not cover the sockets. A forked child may use the sockets, but not the node.
+/// Node::flush() does not cover the sockets. A forked child may use the sockets and
+/// ginnel::whois(), but not the node.
+///
+/// The number of connections is limited by the node's memory and by the process's RLIMIT_NOFILE,
+/// which the library never changes. Further ones are refused at once.
 #pragma once
+#include <ginnel/error.h>
 #include <ginnel/export.h>
 #include <ginnel/id.h>
 #include <ginnel/subscription.h>
 
+#include <chrono>
 #include <map>
 #include <string>
 #include <utility>
@@ -71,6 +77,11 @@ struct ListeningSocket : SocketPath {
   Socket socket;
 };
 
+/// The options of Node::forward().
+struct ForwardOptions {
+  std::chrono::nanoseconds timeout = std::chrono::seconds(10);  ///< For dialing each connection.
+};
+
 /// Who a peer is, according to its certificate and the network's admins.
 struct PeerIdentity {
   Id id;                                    ///< The peer's Id.
@@ -81,5 +92,14 @@ struct PeerIdentity {
   /// Compares all fields.
   friend bool operator==(const PeerIdentity&, const PeerIdentity&) = default;
 };
+
+/// Like Node::whois(), but needs no node, so it also works in the workers of a server that forks.
+/// It asks the node's process, which must belong to the same user, and waits for up to 5 s. It
+/// fails once the subscription of Node::listen() is canceled. Thread-safe, but with
+/// Loop::kExternal, the thread that polls must use Node::whois().
+///
+/// Errors: kUnknownPeer (the connection is not from a peer or was truncated, or the node did not
+/// answer), kUsage (on Windows).
+GINNEL_EXPORT Result<PeerIdentity, Error> whois(int accepted_socket);
 
 }  // namespace ginnel

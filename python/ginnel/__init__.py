@@ -20,7 +20,7 @@ These conventions apply throughout:
 - Nodes are thread-safe. Handlers run serially on the node's handler thread, in order within each
   subscription, and their exceptions are printed to standard error. They may block, even on a request.
 - Methods marked `@blocking` wait for their result. `start()` calls them without blocking, and returns a `Future`.
-- For asyncio and `async def` handlers, use `ginnel.aio`.
+- For asyncio and `async def` handlers, use `ginnel.aio`. For ASGI and WSGI servers, use `ginnel.web`.
 - The `Node.on_*` and `watch` methods return a `Subscription`.
 - With `external=True` there are no threads. Use the node from a single thread, and call `Node.poll()`
   whenever `Node.fileno()` is readable.
@@ -40,7 +40,7 @@ from ._node import Node, token_from_env, version
 from ._outbox import DeadLetter, Expired, Outbox
 from ._metadata import Metadata, Value
 from ._query import QueryResult
-from ._socket import Identity, ListeningSocket, SocketPath
+from ._socket import Identity, ListeningSocket, SocketPath, whois
 from ._stream import Stream
 from ._types import Attempt, Endpoints, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
@@ -52,4 +52,4 @@ __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv",
            "GinnelError", "GinnelTimeoutError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter",
            "Memberlist", "Delegate",
            "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin",
-           "Diagnostics", "Gossip", "Future", "start", "check_policy", "token_from_env", "version"]
+           "Diagnostics", "Gossip", "Future", "start", "check_policy", "token_from_env", "version", "whois"]

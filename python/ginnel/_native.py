@@ -113,6 +113,10 @@ class Response(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("is_ack", c.c_int), ("data", P), ("data_size", S)]
 
 
+class ForwardOptions(c.Structure):
+    _fields_ = [("size", S), ("timeout_ms", I64)]
+
+
 class QueryOptions(c.Structure):
     _fields_ = [("size", S), ("timeout_ms", I64), ("members", c.POINTER(c.c_char_p)), ("tags", c.POINTER(c.c_char_p)),
                 ("max_responses", c.c_uint32)]
@@ -306,7 +310,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_whois": (c.c_int, [P, c.c_int, IdentityFn, P, E]),
     "ginnel_whois_address": (c.c_int, [P, T, IdentityFn, P, E]),
     "ginnel_dial": (P, [P, T, c.c_uint16, I64]),
-    "ginnel_forward": (P, [P, T, c.c_uint16, I64, P, E]),
+    "ginnel_forward": (P, [P, T, c.c_uint16, c.POINTER(ForwardOptions), P, E]),
     "ginnel_kv_get": (P, [P, T, c.POINTER(TimeoutOptions)]),
     "ginnel_kv_list": (P, [P, T, c.POINTER(KvListOptions)]),
     "ginnel_kv_put": (P, [P, T, T, S, c.POINTER(KvWriteOptions)]),

@@ -338,7 +338,7 @@ class Node(NodeHandle):
         Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or was truncated. Pass an address only if
         the server listens on no other Unix socket, whose clients could choose it.
         """
-        return _socket.whois(self, connection)
+        return _socket.node_whois(self, connection)
 
     @blocking
     def dial(self, peer: str, port: int, timeout: float | None = 10) -> Future[socket.socket]:

@@ -7,7 +7,7 @@ import socket
 from typing import Any, NamedTuple, Protocol, Union
 
 from . import _native
-from ._call import c_string, create_handle, decode, from_string_array, milliseconds
+from ._call import c_string, collect, create_handle, decode, from_string_array, milliseconds
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
@@ -77,12 +77,22 @@ def listen(node: NodeHandle, port: int) -> ListeningSocket:
 
 def forward(node: NodeHandle, peer: str, port: int, timeout: float | None) -> SocketPath:
     path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)
-    handle = create_handle(lib.ginnel_forward, node._checked_handle(), c_string(peer), checked_port(port),
-                           milliseconds(timeout), path)
+    options = _native.ForwardOptions(c.sizeof(_native.ForwardOptions), milliseconds(timeout) or 1)
+    handle = create_handle(lib.ginnel_forward, node._checked_handle(), c_string(peer), checked_port(port), options, path)
     return SocketPath(node, handle, path.value)
 
 
-def whois(node: NodeHandle, connection: Connection) -> Identity:
+def whois(connection: _HasFileno | int) -> Identity:
+    """Like `Node.whois()` for an accepted socket, but needs no node, so it also works in a forked worker.
+
+    It asks the node's process, which must belong to the same user, and fails once the port is withdrawn. With
+    `external=True`, the thread that polls must use `Node.whois()`.
+    """
+    fd = connection if isinstance(connection, int) else connection.fileno()
+    return collect(_native.IdentityFn, _to_identity, lib.ginnel_whois, None, fd)[0]
+
+
+def node_whois(node: NodeHandle, connection: Connection) -> Identity:
     if isinstance(connection, (str, bytes)) or connection is None:
         address = os.fsencode(connection or "")
         # An abstract address starts with NUL, and is never one of the node's.

@@ -16,7 +16,7 @@ import time
 
 import pytest
 
-from support.polling import TIMEOUT
+from support.polling import TIMEOUT, wait_for
 from support.ports import free_port
 
 
@@ -167,17 +167,35 @@ def test_rejections_are_reported(alice, bob, echo):
         assert round_trip(forward.port(), b"x") == b"x", forward.output
 
 
-def test_connection_is_queued_at_the_limit(alice, bob, echo):
-    args = "forward", "0", f"bob:{echo.port}"
-    with (Command(bob, "serve", str(echo.port)), Command(alice, *args) as full,
-          Command(alice, *args) as other, contextlib.ExitStack() as stack):
-        for _ in range(256):
-            last = stack.enter_context(socket.create_connection(("127.0.0.1", full.port()), timeout=TIMEOUT))
-            last.sendall(b"x")
-            last.recv(1)
-        assert full.wait_for("256 connections are open"), full.output
-        threading.Timer(0.1, last.close).start()
-        assert round_trip(other.port(), b"y") == b"y", "the queued connection proceeds when another closes"
+def connect_until_refused(port, stack):
+    """Returns the connections that reached an echo server."""
+    out = []
+    with contextlib.suppress(ConnectionError):
+        while True:
+            client = stack.enter_context(socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT))
+            client.sendall(b"x")
+            if not client.recv(1):
+                break
+            out.append(client)
+    return out
+
+
+def is_served(port):
+    with contextlib.suppress(OSError):
+        return round_trip(port, b"y") == b"y"
+    return False
+
+
+@pytest.mark.parametrize("limited", ["forward", "serve"])
+def test_connection_is_refused_at_the_limit(alice, bob, echo, limited):
+    with (Command(bob, "serve", str(echo.port)) as serve, Command(alice, "forward", "0", f"bob:{echo.port}") as forward,
+          contextlib.ExitStack() as stack):
+        resource.prlimit((forward if limited == "forward" else serve).process.pid, resource.RLIMIT_NOFILE, (128, 128))
+        clients = connect_until_refused(forward.port(), stack)
+        assert 32 < len(clients) < 96 and forward.wait_for("connection limit"), forward.output
+        for client in clients[-3:]:
+            client.close()
+        wait_for("closed connections make room", lambda: is_served(forward.port()))
 
 
 @pytest.mark.slow
@@ -185,14 +203,13 @@ def test_vanished_clients_release_their_streams(alice, bob, echo):
     attach_filter, drop_all = 26, ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
     with (Command(bob, "serve", str(echo.port)), Command(alice, "forward", "0", f"bob:{echo.port}") as forward,
           contextlib.ExitStack() as stack):
-        for count in range(260):
-            client = stack.enter_context(socket.create_connection(("127.0.0.1", forward.port()), timeout=TIMEOUT))
-            if count < 256:
-                client.sendall(b"x")
-                client.recv(1)
+        resource.prlimit(forward.process.pid, resource.RLIMIT_NOFILE, (128, 128))
+        for client in connect_until_refused(forward.port(), stack):
             client.setsockopt(socket.SOL_SOCKET, attach_filter, struct.pack("HP", 1, ctypes.addressof(drop_all)))
-        assert forward.wait_for("256 connections are open"), forward.output
-        assert exchange(socket.create_connection(("127.0.0.1", forward.port()), timeout=300), b"y") == b"y"
+        deadline = time.monotonic() + 300
+        while not is_served(forward.port()):
+            assert time.monotonic() < deadline, forward.output
+            time.sleep(1)
 
 
 def test_a_connection_waits_for_descriptors(alice, bob, echo):
@@ -358,7 +375,8 @@ def test_lingering_connections_count_toward_the_limit(alice, bob, size):
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 256)  # the sender's buffer stays small, too
         port = listener.getsockname()[1]
-        stack.enter_context(Command(bob, "serve", str(port)))
+        serve = stack.enter_context(Command(bob, "serve", str(port)))
+        resource.prlimit(serve.process.pid, resource.RLIMIT_NOFILE, (128, 128))
         forward = stack.enter_context(Command(alice, "forward", "0", f"bob:{port}"))
         with contextlib.suppress(ConnectionResetError):  # the rejection can arrive before connect() returns
             for count in range(400):
@@ -367,14 +385,15 @@ def test_lingering_connections_count_toward_the_limit(alice, bob, size):
                         break
                     stack.enter_context(listener.accept()[0]).shutdown(socket.SHUT_WR)  # the server never reads
                     client.sendall(bytes(size))
-        assert count == 320, f"a peer leaves at most 320 connections in `serve`: {count} {forward.output}"
+        assert 32 < count < 96, f"a peer leaves only its share of connections in `serve`: {count} {forward.output}"
 
 
+@pytest.mark.slow
 def test_unaccepted_streams_count_toward_the_limit(api, alice, bob):
     with api.Node.attach(alice.dir) as client, api.Node.attach(bob.dir, external=True) as never_polled, \
             never_polled.on_stream("stuck", lambda stream: None):
         with pytest.raises(api.GinnelError) as refusal:
-            for count in range(1000):
+            for count in range(32_768):
                 client.open_stream("bob", "stuck").reset()
         assert count > 256 and refusal.value.code == api.Code.REFUSED, \
             f"a peer cannot fill the daemon with streams that it has reset: {count} {refusal.value}"

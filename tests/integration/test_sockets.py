@@ -153,12 +153,11 @@ def has_hung_up(connection):
 
 def test_closed_clients_of_a_silent_server_release_their_streams(nodes):
     server, client = nodes
-    with server.listen(PORT) as silent, server.listen(81), client.forward(server.name, PORT) as forwarded, \
-            contextlib.ExitStack() as stack:
-        for _ in range(256):
-            with connect_unix(forwarded.path):
-                stack.enter_context(silent.accept()[0])
-        client.dial(server.name, 81, TIMEOUT).close()
+    with server.listen(PORT) as silent, client.forward(server.name, PORT) as forwarded:
+        with connect_unix(forwarded.path):
+            accepted = silent.accept()[0]
+        with accepted:
+            wait_for("the connection has ended", lambda: has_hung_up(accepted))
 
 
 def test_a_port_has_one_listener(nodes):
@@ -188,7 +187,7 @@ def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, sh
     wait_for("the open connection has the new tag", lambda: tags() == {"team": "dev"})
 
 
-def test_whois_fails_closed(nodes):
+def test_whois_fails_closed(api, nodes):
     server, client = nodes
     with server.listen(PORT) as listener, contextlib.ExitStack() as stack:
         directory = os.path.dirname(listener.getsockname())
@@ -203,6 +202,9 @@ def test_whois_fails_closed(nodes):
         assert forged.getpeername() == address
         for other in (forged, unnamed, dialed, listener, -1, None, "", b"\0a", "unix:", address + "0", directory):
             assert error_of(server.whois, other).startswith("E_UNKNOWN_PEER"), other
+        assert api.whois(accepted) == server.whois(accepted)
+        for other in (forged, unnamed, dialed, listener, -1):
+            assert error_of(api.whois, other).startswith("E_UNKNOWN_PEER"), other
         assert error_of(client.whois, accepted).startswith("E_UNKNOWN_PEER"), "another node's connection"
 
         dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -212,6 +214,29 @@ def test_whois_fails_closed(nodes):
         assert later[1].getpeername() != address
         assert error_of(server.whois, address).startswith("E_UNKNOWN_PEER")
     assert not os.path.exists(directory)
+
+
+def test_whois_believes_only_the_process_that_connected(api, nodes, shared_tmp):
+    """Another program puts a query socket beside the server's other listener, and replays a true answer."""
+    server, client = nodes
+    replay = ("import socket, sys; s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM); s.bind(sys.argv[1]); "
+              "print('ready', flush=True); s.sendto(bytes.fromhex(sys.argv[2]), s.recvfrom(200)[1])")
+    with server.listen(PORT) as listener, contextlib.ExitStack() as stack:
+        _, accepted = map(stack.enter_context, connect(client, server.name, listener))
+        query = stack.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        query.bind("")
+        query.sendto(accepted.getpeername().encode(), os.path.dirname(listener.getsockname()) + "/query")
+        answer = query.recv(1 << 16)
+        assert client.name.encode() in answer
+        forger = Program([sys.executable, "-c", replay, f"{shared_tmp}/query", answer.hex()], os.environ)
+        forger.wait_for("ready", TIMEOUT)
+        other, local = (stack.enter_context(socket.socket(socket.AF_UNIX)) for _ in range(2))
+        other.bind(f"{shared_tmp}/socket")
+        other.listen()
+        local.bind(f"{shared_tmp}/1")
+        local.connect(f"{shared_tmp}/socket")
+        assert error_of(api.whois, stack.enter_context(other.accept()[0])).startswith("E_UNKNOWN_PEER")
+        forger.assert_success()
 
 
 @pytest.fixture
@@ -228,14 +253,32 @@ def test_no_other_user_can_take_over_a_path(nodes, shared_tmp):
     with client.forward(server.name, PORT) as forwarded:
         top = os.path.join(shared_tmp, os.path.relpath(forwarded.path, shared_tmp).split("/")[0])
     assert stat.S_IMODE(os.stat(top).st_mode) == 0o700, "it outlives the socket"
-    os.chmod(top, 0o777)
-    assert error_of(client.forward, server.name, PORT).startswith("E_PERMISSION")
-    os.rmdir(top)
-    os.symlink(tempfile.mkdtemp(dir=shared_tmp), top)
-    assert error_of(client.forward, server.name, PORT).startswith("E_PERMISSION")
     os.chmod(shared_tmp, 0o777)  # others could rename its entries
     with client.forward(server.name, PORT) as forwarded:
         assert not forwarded.path.startswith(shared_tmp)
+
+
+def give_away(path):
+    os.mkdir(path, 0o700)
+    try:
+        os.chown(path, os.geteuid() + 1, -1)
+    except OSError:
+        os.chmod(path, 0o755)  # without a second user, this is the closest equivalent
+
+
+@pytest.mark.parametrize("occupy", [give_away, os.mkfifo, lambda path: os.symlink("/nonexistent", path),
+                                    lambda path: os.symlink(tempfile.mkdtemp(dir=os.path.dirname(path)), path)],
+                         ids=["directory", "fifo", "dangling-link", "link"])
+def test_no_other_user_can_block_the_directory(nodes, shared_tmp, occupy):
+    server, client = nodes
+    taken = [f"{shared_tmp}/ginnel-sockets-{os.geteuid()}{suffix}" for suffix in ("", ".000000")]
+    for path in taken:
+        occupy(path)
+    with server.listen(PORT) as listener, client.forward(server.name, PORT) as forwarded:
+        with connect_unix(forwarded.path), listener.accept()[0] as accepted:
+            assert server.whois(accepted).name == client.name
+        [parent] = {os.path.dirname(os.path.dirname(path)) for path in (listener.getsockname(), forwarded.path)}
+    assert parent not in taken and os.lstat(parent).st_mode == stat.S_IFDIR | 0o700 and not os.listdir(parent)
 
 
 def test_dial_says_why_it_failed(nodes):
@@ -357,7 +400,6 @@ def test_close_ends_an_idle_connection(nodes, join):
 
 
 def test_canceled_and_abandoned_dials_leave_nothing_behind(api, nodes):
-    """There are more of each than the 256 streams that two nodes may have."""
     server, client = nodes
 
     def serve():

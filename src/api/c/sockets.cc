@@ -37,12 +37,17 @@ ginnel_subscription* ginnel_listen(ginnel_node* node, uint16_t port, int* fd,
 }
 
 ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer, uint16_t port,
-                                    int64_t timeout_ms, char path[GINNEL_SOCKET_PATH_SIZE],
-                                    ginnel_error* error) {
+                                    const ginnel_forward_options* options,
+                                    char path[GINNEL_SOCKET_PATH_SIZE], ginnel_error* error) {
   ginnel_subscription* out = nullptr;
+  ginnel_forward_options given = GINNEL_FORWARD_OPTIONS_INIT;
+  constexpr std::size_t kSizeMin = offsetof(ginnel_forward_options, timeout_ms) + sizeof(int64_t);
+  const bool is_valid = !options || copy_versioned_struct(options, kSizeMin, given);
+  ginnel::ForwardOptions converted;
+  if (given.timeout_ms != 0) converted.timeout = to_timeout(given.timeout_ms);
   call(
-      node && peer && path, error,
-      [&] { return node->node.forward(peer, port, to_timeout(timeout_ms)); },
+      node && peer && path && is_valid, error,
+      [&] { return node->node.forward(peer, port, converted); },
       [&](ginnel::SocketPath forwarded) { out = keep_path(forwarded, path); });
   return out;
 }
@@ -50,7 +55,7 @@ ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer, uint16_
 int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
                  ginnel_error* error) {
   return call(
-      node && callback, error, [&] { return node->node.whois(fd); },
+      callback != nullptr, error, [&] { return node ? node->node.whois(fd) : ginnel::whois(fd); },
       std::bind_front(report_identity, callback, user));
 }
 

@@ -6,8 +6,9 @@
 namespace ginnel::api {
 namespace {
 
-// A closed stream counts toward the limit until the close is acknowledged, so retry briefly.
-constexpr Nanoseconds kCapacityRetryDelay = 50ms;
+// The node opens only so many streams at once, so the rest of a burst must wait. The delay grows
+// with the time waited, or the retries of thousands of dials would keep the node busy.
+constexpr Nanoseconds kOpenRetryDelayMin = 50ms;
 // A daemon accepts streams even for a hung program. Longer than PortService::kConnectTimeout.
 constexpr Nanoseconds kStatusTimeoutForAny = 3s;
 
@@ -36,7 +37,6 @@ Dial::Dial(io::EventLoop& loop, Client& client, PeerPort to, Nanoseconds timeout
       client_(client),
       to_(std::move(to)),
       deadline_(io::now() + std::clamp(timeout, 0ns, kWaitMax)),
-      retry_until_(io::now() + std::clamp(timeout, 0ns, kWaitMax) / 3),
       done_(std::move(done)) {
   open();
 }
@@ -73,9 +73,9 @@ void Dial::handle_opened(Result<Stream, Error> stream) {
     return read_status();
   }
   Error error = stream.error();
-  const bool is_full = error.code == Errc::kWouldBlock || error.code == Errc::kRefused;
-  if (is_full && now < retry_until_) return loop_.set(alarm_, now + kCapacityRetryDelay);
-  if (is_full) error.code = Errc::kRefused;
+  const Instant retry_at = now + std::max(kOpenRetryDelayMin, (now - started_at_) / 4);
+  if (error.code == Errc::kWouldBlock && retry_at < deadline_) return loop_.set(alarm_, retry_at);
+  if (error.code == Errc::kWouldBlock) error.code = Errc::kLimit;
   if (error.code == Errc::kNotServed)
     error.text = "port " + std::to_string(to_.port) + " is not served";
   finish(Fail(std::move(error)));

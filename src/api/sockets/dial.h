@@ -4,6 +4,7 @@
 #pragma once
 #include "api/client/client.h"
 #include "api/sockets/stream_bridge.h"
+#include "io/clock.h"
 
 namespace ginnel::api {
 
@@ -36,7 +37,7 @@ class Dial {
   Client& client_;
   const PeerPort to_;
   const Instant deadline_;
-  const Instant retry_until_;  // while a stream limit is reached
+  const Instant started_at_ = io::now();
   const Done done_;
   const io::Alarm alarm_ = loop_.add_alarm([this] { advance(); });
   const std::shared_ptr<Dial*> self_ = std::make_shared<Dial*>(this);  // for weak pointers

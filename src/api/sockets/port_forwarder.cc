@@ -1,5 +1,6 @@
 #include "api/sockets/port_forwarder.h"
 
+#include "api/sockets/descriptor_share.h"
 #include "base/token_bucket.h"
 #include "io/clock.h"
 #include "runtime/bridge/socket_connection.h"
@@ -8,6 +9,11 @@ namespace ginnel::api {
 namespace {
 
 constexpr Nanoseconds kAcceptRetryDelay = 50ms;
+// A burst waits in the listen backlog while this many dials are pending, because the node opens
+// only so many streams at once. Accepting resumes after kAcceptRetryDelay even if the peer is
+// silent.
+constexpr std::size_t kDialBacklog = 256;
+constexpr int kAcceptsPerTurn = 64;
 constexpr TokenBucket kSaturatedLogLimit(1, 1min);
 
 }  // namespace
@@ -32,40 +38,45 @@ void PortForwarder::set_accepting(bool is_accepting) {
 }
 
 void PortForwarder::report_saturated(const std::string& reason) {
-  if (kSaturatedLogLimit.try_consume(io::now(), log_limit_state_))
-    options_.on_saturated(reason + "; new connections are queued");
+  if (kSaturatedLogLimit.try_consume(io::now(), log_limit_state_)) options_.on_saturated(reason);
 }
 
 void PortForwarder::accept() {
-  for (;;) {
-    if (pending_.size() + bridges_.size() >= kConnectionsMax) {
-      report_saturated(std::to_string(kConnectionsMax) + " connections are open");
-      return set_accepting(false);
-    }
+  for (int i = 0; i < kAcceptsPerTurn; ++i) {
     auto client = listener_->accept();
     if (!client && client.error() == io::TcpListener::AcceptError::kExhausted) {
-      report_saturated("out of file descriptors (ulimit -n)");
-      loop_.set(accept_alarm_, io::now() + kAcceptRetryDelay);
-      set_accepting(false);
+      report_saturated("out of file descriptors (ulimit -n); new connections are queued");
+      pause_accepting();
     }
     if (!client) return;
+    if (const std::size_t count = pending_.size() + bridges_.size();
+        !has_descriptor_share(count, count)) {
+      report_saturated(descriptor_limit_error(count).text + "; new connections are refused");
+      client->reset_on_close();
+      continue;
+    }
     const std::uint64_t id = next_id_++;
     PendingConnection& pending = pending_[id];
     pending.client = std::make_unique<bridge::SocketConnection>(loop_, *std::move(client));
     pending.dial.emplace(loop_, client_, options_.to, options_.timeout(),
                          std::bind_front(&PortForwarder::handle_dialed, this, id));
   }
+  if (pending_.size() >= kDialBacklog) pause_accepting();
+}
+
+void PortForwarder::pause_accepting() {
+  loop_.set(accept_alarm_, io::now() + kAcceptRetryDelay);
+  set_accepting(false);
 }
 
 void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
   auto client = std::move(pending_.at(id).client);
   pending_.erase(id);
-  set_accepting(true);
+  if (pending_.size() < kDialBacklog) set_accepting(true);
   if (!stream) return options_.on_failed(stream.error());
   const auto on_closed = [this, id](const std::optional<Error>& error) {
     if (error) options_.on_failed({error->code, "connection broken: " + error->text, *error});
     bridges_.erase(id);
-    set_accepting(true);
   };
   bridges_.try_emplace(id, loop_, std::move(client), *std::move(stream), on_closed);
 }

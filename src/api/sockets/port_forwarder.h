@@ -9,8 +9,6 @@ namespace ginnel::api {
 
 class PortForwarder {
  public:
-  // Further connections wait in the listen backlog.
-  static constexpr std::size_t kConnectionsMax = 256;
   struct Options {
     PeerPort to;
     std::function<Nanoseconds()> timeout;  // for each dial
@@ -39,6 +37,7 @@ class PortForwarder {
   };
 
   void accept();
+  void pause_accepting();
   void set_accepting(bool is_accepting);
   void report_saturated(const std::string& reason);
   void handle_dialed(std::uint64_t id, Dial::Outcome stream);

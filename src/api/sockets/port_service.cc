@@ -1,5 +1,6 @@
 #include "api/sockets/port_service.h"
 
+#include "api/sockets/descriptor_share.h"
 #include "base/token_bucket.h"
 #include "io/clock.h"
 #include "io/system_error.h"
@@ -40,8 +41,10 @@ void PortService::accept(Stream incoming) {
   auto stream = std::make_unique<StreamConnection>(loop_, std::move(incoming));
   if (options_.is_allowed && !options_.is_allowed(peer))
     return reject(std::move(stream), ConnectStatus::kNotAllowed, "not in --allow");
-  if (!quota_.has_capacity(peer))
-    return reject(std::move(stream), ConnectStatus::kTooMany, "too many connections");
+  if (!has_descriptor_share(quota_.usage(peer), quota_.total_usage(), pending_.size())) {
+    return reject(std::move(stream), ConnectStatus::kTooMany,
+                  descriptor_limit_error(quota_.usage(peer)).text);
+  }
   quota_.add(peer);
   const std::uint64_t id = next_id_++;
   pending_[id] = {std::move(stream), nullptr, io::now() + kConnectTimeout,

@@ -14,9 +14,6 @@ class PortService {
  public:
   // Shorter than the timeouts of those who dial.
   static constexpr Nanoseconds kConnectTimeout = 1500ms;
-  // Matches the per-peer stream limit. Enforced here too, because a connection to a stalled server
-  // outlives its stream.
-  static constexpr std::size_t kConnectionsPerPeerMax = 320;
   struct Options {
     // Starts connecting, or sets errno. EAGAIN is retried. No other connection ever gets `id`.
     std::function<std::optional<io::TcpStream>(std::uint64_t id)> connect;
@@ -56,7 +53,7 @@ class PortService {
   const Options options_;
   std::uint64_t next_id_ = 1;
   Instant log_limit_state_{};
-  PerPeerQuota<Id> quota_{{.total = SIZE_MAX, .per_owner = kConnectionsPerPeerMax}};
+  PerPeerQuota<Id> quota_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};  // only counts
   std::map<std::uint64_t, PendingConnection> pending_;
   std::map<std::uint64_t, StreamBridge> bridges_;
   std::deque<std::pair<std::uint64_t, PeerIdentity>> ended_;  // oldest first

@@ -4,6 +4,7 @@
 #include <list>
 
 #include "api/backend.h"
+#include "api/sockets/descriptor_share.h"
 #include "api/sockets/port_forwarder.h"
 #include "api/sockets/port_service.h"
 #include "io/linux/private_socket.h"
@@ -16,6 +17,33 @@ namespace {
 using DialCallback = ResultCallback<Socket>;
 
 Error zero_port_error() { return {Errc::kUsage, "a port must be from 1 to 65535", ""}; }
+
+Error not_a_peer_error() {
+  return {Errc::kUnknownPeer, "the connection is not from a peer, or was truncated", ""};
+}
+
+// Answers ginnel::whois() for processes that have an accepted socket, but not the node.
+class WhoisResponder {
+ public:
+  using LookUp = std::function<std::optional<PeerIdentity>(std::string_view address)>;
+
+  WhoisResponder(io::EventLoop& loop, io::Fd socket) : loop_(loop), socket_(std::move(socket)) {}
+  ~WhoisResponder() { loop_.unwatch(socket_.get()); }
+  WhoisResponder(const WhoisResponder&) = delete;
+
+  Result<void, Error> start(const LookUp& look_up) {
+    return loop_.watch(socket_.get(), {.read = true}, [this, look_up](io::Ready) {
+      io::answer_query(socket_.get(), [&](std::string_view address) {
+        const auto peer = look_up(address);
+        return peer ? broker::encode_call_data(*peer) : ByteVector();
+      });
+    });
+  }
+
+ private:
+  io::EventLoop& loop_;
+  const io::Fd socket_;
+};
 
 Socket to_socket(io::Fd fd) {
   io::set_blocking(fd.get());
@@ -32,10 +60,12 @@ class SocketTable final : public Backend::Dependent {
     std::optional<std::uint16_t> port{};      // of a listen()
     Subscription streams{};
     std::optional<PortService> service{};
+    std::optional<WhoisResponder> whois{};
     std::optional<PortForwarder> forwarder{};
 
     void cancel() {
       streams.cancel();
+      whois.reset();
       socket.reset();
       // Clients in the backlog have connected, and may have written and left.
       if (forwarder && !forwarder->has_backlog()) forwarder->stop_listening();
@@ -61,14 +91,19 @@ class SocketTable final : public Backend::Dependent {
   void close() override;
 
  private:
+  // Each dial and connection holds a copy, so its use count is their number for one target.
+  using TargetToken = std::shared_ptr<const bool>;
   struct PendingDial {
     DialCallback done;
+    TargetToken target;
     std::optional<Dial> dial;
   };
 
   Result<NewEntry, Error> add_entry();
+  Result<void, Error> answer_whois(Entry& entry);
   SocketPath path_of(const std::shared_ptr<Entry>& entry) const;
-  Result<Socket, Error> attach_socket(std::uint64_t id, std::unique_ptr<StreamConnection> stream);
+  Result<Socket, Error> attach_socket(std::uint64_t id, std::unique_ptr<StreamConnection> stream,
+                                      const TargetToken& target);
   bool is_flushed() const;
 
   const std::shared_ptr<Executor> executor_;
@@ -77,6 +112,7 @@ class SocketTable final : public Backend::Dependent {
   std::list<std::shared_ptr<Entry>> entries_;  // subscriptions hold weak pointers
   std::unique_ptr<io::TcpListener> loopback_;
   std::uint64_t next_id_ = 1;
+  std::map<std::pair<std::string, std::uint16_t>, TargetToken> targets_;
   std::map<std::uint64_t, PendingDial> dials_;
   std::map<std::uint64_t, StreamBridge> bridges_;
   bool is_closed_ = false;
@@ -148,11 +184,21 @@ Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
       loop_, PortService::Options{connect, "the server", nullptr, on_rejected, kIdentitiesKept});
   entry.streams = client_.listen_on_io_thread(
       forward_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
-  if (const auto status = entry.streams.status(); !status) {
+  Result<void, Error> status = entry.streams.status();
+  if (status) status = answer_whois(entry);
+  if (!status) {
     entry.cancel();
     return Fail(status.error());
   }
   return ListeningSocket{path_of(added->entry), to_socket(std::move(added->listener))};
+}
+
+Result<void, Error> SocketTable::answer_whois(Entry& entry) {
+  io::Fd fd = entry.socket->open_query_socket();
+  if (!fd) return Fail(io::system_error(errno, Errc::kFile, "listen in " + entry.directory));
+  return entry.whois.emplace(loop_, std::move(fd)).start([this](std::string_view address) {
+    return identity(address);
+  });
 }
 
 Result<SocketPath, Error> SocketTable::forward(const PeerPort& to, Nanoseconds timeout) {
@@ -188,19 +234,29 @@ void SocketTable::dial(PeerPort to, Nanoseconds timeout, DialCallback done,
                        const CancelToken& token) {
   const std::uint64_t id = next_id_++;
   if (!token->on_cancel([this, id] { dials_.erase(id); })) return;
+  if (targets_.size() > 2 * (dials_.size() + bridges_.size()))
+    std::erase_if(targets_, [](const auto& entry) { return entry.second.use_count() == 1; });
+  const TargetToken& target =
+      targets_.try_emplace({to.peer, to.port}, std::make_shared<bool>()).first->second;
+  const auto count = static_cast<std::size_t>(target.use_count() - 1);
+  if (!has_descriptor_share(count, count, dials_.size()))
+    return done(Fail(descriptor_limit_error(count)));
   PendingDial& pending = dials_[id];
   pending.done = std::move(done);
+  pending.target = target;
   pending.dial.emplace(loop_, client_, std::move(to), timeout, [this, id](Dial::Outcome stream) {
+    const TargetToken held = dials_.at(id).target;
     const DialCallback finish = std::move(dials_.extract(id).mapped().done);
     if (!stream) return finish(Fail(stream.error()));
-    finish(attach_socket(id, *std::move(stream)));
+    finish(attach_socket(id, *std::move(stream), held));
   });
 }
 
 // A pair of TCP sockets, because a Unix socket cannot be reset. Other users can connect to the
 // listener too, so only the connection from `near` is kept.
 Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
-                                                 std::unique_ptr<StreamConnection> stream) {
+                                                 std::unique_ptr<StreamConnection> stream,
+                                                 const TargetToken& target) {
   constexpr int kAcceptsMax = 1024;              // exceeds the backlog
   constexpr Nanoseconds kHandshakeTimeout = 1s;  // it normally ends within connect()
   const auto failure = [](int error) {
@@ -219,9 +275,9 @@ Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
     auto far = loopback_->accept();
     if (!far && far.error() == io::TcpListener::AcceptError::kExhausted) return failure(errno);
     if (!far || far->peer() != near->local()) continue;
-    bridges_.try_emplace(id, loop_,
-                         std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
-                         std::move(stream), [this, id](const auto&) { bridges_.erase(id); });
+    bridges_.try_emplace(
+        id, loop_, std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
+        std::move(stream), [this, id, target](const auto&) { bridges_.erase(id); });
     bridge::limit_buffers(*near);
     return to_socket(near->release());
   }
@@ -282,11 +338,12 @@ Result<ListeningSocket, Error> Node::listen(std::uint16_t port) {
 }
 
 Result<SocketPath, Error> Node::forward(std::string_view peer, std::uint16_t port,
-                                        Nanoseconds timeout) {
+                                        const ForwardOptions& options) {
   if (port == 0) return Fail(api::zero_port_error());
   Result<SocketPath, Error> out = Fail(api::node_closed_error());
   const api::PeerPort to{std::string(peer), port};
-  SocketTable::with(impl_.get(), [&](SocketTable& table) { out = table.forward(to, timeout); });
+  SocketTable::with(impl_.get(),
+                    [&](SocketTable& table) { out = table.forward(to, options.timeout); });
   return out;
 }
 
@@ -309,11 +366,17 @@ Result<PeerIdentity, Error> Node::whois(std::string_view remote_address) {
   if (!SocketTable::with(impl_.get(), [&](SocketTable& table) { found = table.identity(address); }))
     return Fail(api::node_closed_error());
   if (found) return *std::move(found);
-  return Fail(Error{Errc::kUnknownPeer, "the connection is not from a peer, or was truncated", ""});
+  return Fail(api::not_a_peer_error());
 }
 
 Result<PeerIdentity, Error> Node::whois(int accepted_socket) {
   return whois(io::own_peer_address(accepted_socket));
+}
+
+Result<PeerIdentity, Error> whois(int accepted_socket) {
+  const auto answer = io::query_connector(accepted_socket);
+  if (!answer || answer->empty()) return Fail(api::not_a_peer_error());
+  return broker::parse_call_data<PeerIdentity>(*answer);
 }
 
 }  // namespace ginnel

@@ -13,7 +13,7 @@ Error unsupported_error() {
 
 Result<ListeningSocket, Error> Node::listen(std::uint16_t) { return Fail(unsupported_error()); }
 
-Result<SocketPath, Error> Node::forward(std::string_view, std::uint16_t, Nanoseconds) {
+Result<SocketPath, Error> Node::forward(std::string_view, std::uint16_t, const ForwardOptions&) {
   return Fail(unsupported_error());
 }
 
@@ -24,5 +24,6 @@ Future<Result<Socket, Error>> Node::dial(std::string_view, std::uint16_t, Nanose
 
 Result<PeerIdentity, Error> Node::whois(std::string_view) { return Fail(unsupported_error()); }
 Result<PeerIdentity, Error> Node::whois(int) { return Fail(unsupported_error()); }
+Result<PeerIdentity, Error> whois(int) { return Fail(unsupported_error()); }
 
 }  // namespace ginnel

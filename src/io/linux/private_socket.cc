@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -20,7 +21,9 @@ namespace ginnel::io {
 namespace {
 
 // Leaves space in a sockaddr_un for two directories and a name of 20 digits.
-constexpr std::size_t kTemporaryDirectoryBytesMax = 50;
+constexpr std::size_t kTemporaryDirectoryBytesMax = 45;
+constexpr const char* kQuerySocketName = "/query";
+constexpr std::size_t kAnswerBytesMax = 16 << 10;
 
 // Skips a directory in which other users could rename this user's files, as after `su`.
 std::string temporary_directory() {
@@ -28,22 +31,41 @@ std::string temporary_directory() {
     const char* const value = environment(variable);
     if (!value || value[0] != '/' || std::strlen(value) > kTemporaryDirectoryBytesMax) continue;
     struct stat info{};
+    const auto is_trusted = [&] { return info.st_uid == 0 || info.st_uid == ::geteuid(); };
+    if (::lstat(value, &info) != 0 || !is_trusted()) continue;  // its owner could redirect a link
     if (::stat(value, &info) != 0 || ::access(value, W_OK | X_OK) != 0) continue;
     const bool is_shared = (info.st_mode & (S_IWGRP | S_IWOTH)) && !(info.st_mode & S_ISVTX);
-    if (!is_shared && (info.st_uid == 0 || info.st_uid == ::geteuid())) return value;
+    if (!is_shared && is_trusted()) return value;
   }
   return "/tmp";
 }
 
+bool is_private_directory(const std::string& path) {
+  struct stat info{};
+  return ::lstat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode) && info.st_uid == ::geteuid() &&
+         (info.st_mode & 077) == 0;
+}
+
 // It is never removed. Clients reconnect to old paths, which another user could then create.
 Result<std::string, Error> make_socket_parent() {
-  std::string path = temporary_directory() + "/ginnel-sockets-" + std::to_string(::geteuid());
-  struct stat info{};
-  if ((::mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) || ::lstat(path.c_str(), &info) != 0)
-    return Fail(system_error(errno, Errc::kFile, "create " + path));
-  if (S_ISDIR(info.st_mode) && info.st_uid == ::geteuid() && (info.st_mode & 077) == 0) return path;
-  return Fail(Error{Errc::kPermission, path + " is not a private directory of this user",
-                    "remove it, or set XDG_RUNTIME_DIR to another directory"});
+  const std::string temporary = temporary_directory();
+  const std::string name = "ginnel-sockets-" + std::to_string(::geteuid());
+  std::string path = temporary + "/" + name;
+  ::mkdir(path.c_str(), 0700);
+  if (is_private_directory(path)) return path;
+  // Any user can take a predictable name in /tmp. An earlier substitute is reused, or they would
+  // accumulate, along with the sockets of crashed processes.
+  path += ".XXXXXX";
+  std::error_code error;
+  for (std::filesystem::directory_iterator it(temporary, error), end; it != end;
+       it.increment(error)) {
+    const std::string other = it->path().filename();
+    std::string other_path = temporary + "/" + other;
+    const bool is_substitute = other.starts_with(name + ".") && other_path.size() == path.size();
+    if (is_substitute && is_private_directory(other_path)) return other_path;
+  }
+  if (::mkdtemp(path.data())) return path;
+  return Fail(system_error(errno, Errc::kFile, "create a private directory in " + temporary));
 }
 
 // Fails if the directory is in use or has just been removed.
@@ -54,7 +76,7 @@ Fd lock_socket_directory(const std::string& path) {
 }
 
 void remove_socket_directory(const std::string& path, const Fd& lock) {
-  ::unlinkat(lock.get(), "socket", 0);
+  for (const char* name : {"socket", kQuerySocketName + 1}) ::unlinkat(lock.get(), name, 0);
   ::rmdir(path.c_str());
 }
 
@@ -71,6 +93,36 @@ bool call_with_path(auto& function, const Fd& fd, const std::string& path) {
   address.sun_family = AF_UNIX;
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   return function(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
+}
+
+// Returns an empty string unless `function` finds a Unix socket's path.
+std::string unix_address(auto& function, int socket) {
+  sockaddr_un address{};
+  socklen_t size = sizeof address;
+  if (function(socket, reinterpret_cast<sockaddr*>(&address), &size) != 0) return {};
+  if (address.sun_family != AF_UNIX) return {};
+  return {address.sun_path, ::strnlen(address.sun_path, sizeof address.sun_path)};
+}
+
+// Requires SO_PASSCRED.
+std::optional<ByteVector> receive_from_process(const Fd& fd, const PeerCredentials& expected) {
+  ByteVector out(kAnswerBytesMax);
+  iovec data{out.data(), out.size()};
+  alignas(cmsghdr) std::array<std::byte, CMSG_SPACE(sizeof(ucred))> control{};
+  msghdr message{};
+  message.msg_iov = &data;
+  message.msg_iovlen = 1;
+  message.msg_control = control.data();
+  message.msg_controllen = control.size();
+  const ssize_t size = TEMP_FAILURE_RETRY(::recvmsg(fd.get(), &message, 0));
+  if (size < 0 || (message.msg_flags & MSG_TRUNC)) return std::nullopt;
+  const cmsghdr* const header = CMSG_FIRSTHDR(&message);
+  if (!header || header->cmsg_type != SCM_CREDENTIALS) return std::nullopt;
+  ucred sender{};
+  std::memcpy(&sender, CMSG_DATA(header), sizeof sender);
+  if (sender.uid != expected.uid || sender.pid != expected.pid) return std::nullopt;
+  out.resize(static_cast<std::size_t>(size));
+  return out;
 }
 
 }  // namespace
@@ -105,10 +157,6 @@ Fd PrivateSocket::listen() const {
 
 Fd PrivateSocket::connect(const std::string& name) const {
   Fd fd = open_socket(AF_UNIX, SOCK_STREAM);
-  if (fd && is_near_descriptor_limit(fd.get())) {
-    errno = EMFILE;
-    return {};
-  }
   if (!fd || !call_with_path(::bind, fd, directory_ + "/" + name)) return {};
   ::unlinkat(lock_.get(), name.c_str(), 0);  // the socket keeps its address
   if (!call_with_path(::connect, fd, path())) return {};
@@ -118,12 +166,45 @@ Fd PrivateSocket::connect(const std::string& name) const {
   return {};
 }
 
+Fd PrivateSocket::open_query_socket() const {
+  Fd fd = open_socket(AF_UNIX, SOCK_DGRAM);
+  if (!fd || !call_with_path(::bind, fd, directory_ + kQuerySocketName)) return {};
+  return fd;
+}
+
 std::string own_peer_address(int socket) {
-  sockaddr_un address{};
-  socklen_t size = sizeof address;
-  if (::getpeername(socket, reinterpret_cast<sockaddr*>(&address), &size) != 0) return {};
-  if (address.sun_family != AF_UNIX || peer_credentials(socket).pid != ::getpid()) return {};
-  return {address.sun_path, ::strnlen(address.sun_path, sizeof address.sun_path)};
+  return peer_credentials(socket).pid == ::getpid() ? unix_address(::getpeername, socket) : "";
+}
+
+// A client chooses its own address, so the directory is taken from the listener's. If the server
+// also listens in a shared directory, another user could put a query socket there, and connect.
+// Such a connection has the wrong user, and an answer about any other comes from the wrong process.
+std::optional<ByteVector> query_connector(int socket) {
+  constexpr timeval kTimeout{.tv_sec = 5, .tv_usec = 0};
+  const PeerCredentials connector = peer_credentials(socket);
+  const std::string address = unix_address(::getpeername, socket);
+  const std::filesystem::path listener = unix_address(::getsockname, socket);
+  if (connector.uid != ::geteuid() || address.empty() || listener.empty()) return std::nullopt;
+  const Fd fd(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  // SO_PASSCRED also makes the kernel assign an address for the answer.
+  if (!fd || !set_option(fd.get(), SOL_SOCKET, SO_PASSCRED, 1)) return std::nullopt;
+  for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO})
+    set_option(fd.get(), SOL_SOCKET, option, kTimeout);
+  if (!call_with_path(::connect, fd, listener.parent_path().string() + kQuerySocketName) ||
+      TEMP_FAILURE_RETRY(::send(fd.get(), address.data(), address.size(), MSG_NOSIGNAL)) < 0)
+    return std::nullopt;
+  return receive_from_process(fd, connector);
+}
+
+void answer_query(int fd, const std::function<ByteVector(std::string_view address)>& answer) {
+  sockaddr_un from{};
+  socklen_t from_size = sizeof from;
+  auto* const sender = reinterpret_cast<sockaddr*>(&from);
+  std::array<char, sizeof from.sun_path> request{};
+  const ssize_t size = ::recvfrom(fd, request.data(), request.size(), 0, sender, &from_size);
+  if (size < 0) return;
+  const ByteVector out = answer({request.data(), static_cast<std::size_t>(size)});
+  ::sendto(fd, out.data(), out.size(), MSG_NOSIGNAL, sender, from_size);
 }
 
 void set_blocking(int fd) { ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) & ~O_NONBLOCK); }

@@ -1,12 +1,16 @@
 // A Unix stream socket in a directory that only this user can enter. Not thread-safe.
 //
 // The directory has a random name, below ginnel-sockets-UID in $XDG_RUNTIME_DIR, $TMPDIR or /tmp.
-// It is locked while in use, so the next process can remove those of a crashed one.
+// That parent gets a random suffix if its name is taken. The directory is locked while in use, so
+// the next process can remove those of a crashed one.
 #pragma once
 #include <ginnel/error.h>
 
+#include <functional>
+#include <optional>
 #include <string>
 
+#include "base/bytes.h"
 #include "io/fd.h"
 
 namespace ginnel::io {
@@ -24,9 +28,10 @@ class PrivateSocket {
 
   // These return a non-blocking socket, or set errno.
   Fd listen() const;
-  // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full,
-  // and with EMFILE before the process runs out of descriptors for its other work.
+  // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full.
   Fd connect(const std::string& name) const;
+  // A datagram socket in the directory, which receives the requests of query_connector().
+  Fd open_query_socket() const;
 
  private:
   PrivateSocket(std::string directory, Fd lock)
@@ -38,6 +43,12 @@ class PrivateSocket {
 
 // Returns the remote address of a Unix socket, or an empty string unless this process is there.
 std::string own_peer_address(int socket);
+// Asks the process that called PrivateSocket::connect() about the connection that was accepted as
+// `socket`. The request is the connection's address. Works in any process of the same user, and
+// blocks for up to 5 s. Returns nullopt unless the kernel confirms that this very process answered.
+std::optional<ByteVector> query_connector(int socket);
+// Answers one request on a socket from open_query_socket(), if there is any.
+void answer_query(int fd, const std::function<ByteVector(std::string_view address)>& answer);
 void set_blocking(int fd);
 
 }  // namespace ginnel::io
