@@ -10,6 +10,7 @@
 #include <ginnel/error.h>
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <span>
 
@@ -35,6 +36,8 @@ struct UdpOptions {
   // May send broadcasts, and shares the port with other such sockets, which all receive them.
   bool broadcast = false;
   const EgressPolicy* egress = nullptr;  // must outlive the socket
+  // Queues ICMP errors; Linux only. A queue then polls as broken until read_errors() empties it.
+  bool icmp_errors = false;
 };
 
 struct SendReport {
@@ -52,6 +55,10 @@ class UdpSocket {
 
   // Returns pending datagrams without blocking. More may remain if the batch is full.
   std::span<const Received> receive(ReceiveBatch& batch);
+  // Reads some of the queued ICMP errors, and reports each "port unreachable" with the destination
+  // and the first bytes of the datagram that it quotes. Anyone can forge them. Thread-safe.
+  using PortUnreachable = std::function<void(const Endpoint& to, ConstBytes quote)>;
+  void read_errors(const PortUnreachable& report) const;
   // Sends until the batch is empty or the socket would block. Failed messages are reported and
   // skipped.
   SendReport send(SendBatch& batch);
@@ -91,6 +98,7 @@ class UdpSocket {
   Endpoint local_;
   const EgressPolicy* egress_ = nullptr;
   bool gro_ = false;
+  bool has_icmp_errors_ = false;
   std::atomic<bool> gso_{false};  // only ever goes from true to false after open
   std::uint64_t truncated_ = 0;
   std::vector<std::unique_ptr<UdpSocket>> other_queues_;

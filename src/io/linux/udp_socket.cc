@@ -2,10 +2,12 @@
 // can and report the error, and then batching resumes. EIO disables GSO permanently.
 #include "io/udp_socket.h"
 
+#include <linux/errqueue.h>
 #include <linux/sock_diag.h>
 #include <netinet/udp.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "io/linux/reuse_port.h"
 #include "io/linux/udp_control.h"
@@ -27,6 +29,23 @@ struct NativeBatch {
 };
 
 namespace {
+
+// With IP_RECVERR, any ICMP error also fails the socket's next call, whatever its destination. A
+// send that has failed in this way must be repeated, or a forged error would drop a datagram, and
+// a forged "fragmentation needed" would lower another peer's MTU.
+constexpr int kAttemptsWithIcmpErrors = 4;
+
+bool is_port_unreachable(msghdr& header) {
+  for (cmsghdr* item = CMSG_FIRSTHDR(&header); item; item = CMSG_NXTHDR(&header, item)) {
+    const bool is_error = (item->cmsg_level == IPPROTO_IP && item->cmsg_type == IP_RECVERR) ||
+                          (item->cmsg_level == IPPROTO_IPV6 && item->cmsg_type == IPV6_RECVERR);
+    if (!is_error || item->cmsg_len < CMSG_LEN(sizeof(sock_extended_err))) continue;
+    sock_extended_err error{};
+    std::memcpy(&error, CMSG_DATA(item), sizeof error);
+    return error.ee_errno == ECONNREFUSED;
+  }
+  return false;
+}
 
 // The FORCE options may exceed rmem_max and wmem_max, and need CAP_NET_ADMIN.
 void set_buffers(int fd, const UdpOptions& options) {
@@ -111,6 +130,9 @@ void UdpSocket::set_options(const UdpOptions& options) {
   } else {
     set_option(fd(), IPPROTO_IP, IP_PKTINFO, 1);
   }
+  has_icmp_errors_ = options.icmp_errors;
+  if (has_icmp_errors_) set_option(fd(), IPPROTO_IP, IP_RECVERR, 1);
+  if (has_icmp_errors_ && family_ == AF_INET6) set_option(fd(), IPPROTO_IPV6, IPV6_RECVERR, 1);
   gro_ = options.gro && set_option(fd(), SOL_UDP, UDP_GRO, 1);
   gso_ = set_option(fd(), SOL_UDP, UDP_SEGMENT, 0);  // probe for support (Linux 4.18)
 }
@@ -129,8 +151,12 @@ std::span<const Received> UdpSocket::receive(ReceiveBatch& batch) {
     header.msg_controllen = native.controls[i].bytes.size();
   }
   batch.received_.clear();
-  const int count =
-      ::recvmmsg(fd_.get(), native.headers.data(), static_cast<unsigned>(batch.slots_), 0, nullptr);
+  int count = -1;
+  for (int attempt = 0; count < 0 && attempt < kAttemptsWithIcmpErrors; ++attempt) {
+    count =
+        ::recvmmsg(fd(), native.headers.data(), static_cast<unsigned>(batch.slots_), 0, nullptr);
+    if (count < 0 && errno == EAGAIN) break;
+  }
   for (std::size_t i = 0; count > 0 && i < static_cast<std::size_t>(count); ++i) {
     mmsghdr& header = native.headers[i];
     if ((header.msg_hdr.msg_flags & MSG_TRUNC) != 0) {
@@ -144,6 +170,27 @@ std::span<const Received> UdpSocket::receive(ReceiveBatch& batch) {
     batch.received_.push_back(received);
   }
   return batch.received_;
+}
+
+void UdpSocket::read_errors(const PortUnreachable& report) const {
+  constexpr int kErrorsPerCallMax = 64;
+  for (int i = 0; i < kErrorsPerCallMax; ++i) {
+    alignas(cmsghdr) std::array<std::byte, 256> control;
+    std::array<std::byte, 16> quote;
+    SocketAddress name{};
+    iovec vector{quote.data(), quote.size()};
+    msghdr header{};
+    header.msg_name = &name;
+    header.msg_namelen = sizeof name;
+    header.msg_iov = &vector;
+    header.msg_iovlen = 1;
+    header.msg_control = control.data();
+    header.msg_controllen = control.size();
+    const ssize_t size = ::recvmsg(fd(), &header, MSG_ERRQUEUE);
+    if (size < 0) return;
+    if (is_port_unreachable(header))
+      report(to_endpoint(name), ConstBytes(quote).first(static_cast<std::size_t>(size)));
+  }
 }
 
 bool UdpSocket::send_some(SendBatch& batch) {
@@ -162,6 +209,11 @@ bool UdpSocket::send_some(SendBatch& batch) {
     return true;
   }
   if (sent < 0 && errno == EAGAIN) return false;
+  // IP_RECVERR also reveals a drop by the interface's queue, which is ordinary congestion.
+  if (sent < 0 && errno == ENOBUFS && has_icmp_errors_) {
+    ++batch.first_;
+    return true;
+  }
   // EIO: the outgoing device has no checksum offload, which the kernel needs for segmentation.
   if (sent < 0 && errno == EIO) disable_gso();
   return send_by_segment(batch);
@@ -179,7 +231,11 @@ int UdpSocket::send_one(Outgoing message) const {
   header.msg_iovlen = 1;
   header.msg_control = control.data();
   header.msg_controllen = write_control(message, family_, false, control);
-  return ::sendmsg(fd_.get(), &header, 0) < 0 ? errno : 0;
+  for (int attempt = 1; ::sendmsg(fd(), &header, 0) < 0; ++attempt) {
+    if (!has_icmp_errors_ || errno == EAGAIN || attempt == kAttemptsWithIcmpErrors) return errno;
+    if (errno == ENOBUFS) break;
+  }
+  return 0;
 }
 
 std::uint32_t UdpSocket::drops() const {

@@ -17,6 +17,7 @@
 #include "io/linux/port_owner.h"
 #include "io/linux/test_allocations.h"
 #include "io/linux/test_namespace.h"
+#include "io/poller.h"
 #include "io/sockets/socket_address.h"
 #include "io/testing/udp.h"
 
@@ -434,6 +435,26 @@ TEST(UdpSocket, NonLocalAddressIsConfigError) {
   const auto socket = UdpSocket::open({.bind = *Endpoint::parse("203.0.113.7:0")});
   ASSERT_FALSE(socket);
   EXPECT_EQ(socket.error().code, Errc::kConfigValue);
+}
+
+// The error also fails the socket's next system call, which must not cost an unrelated datagram.
+TEST(UdpSocketErrors, ReportsPortUnreachableAndKeepsSending) {
+  const Address loopback = Address::v4(127, 0, 0, 1);
+  const auto socket = UdpSocket::open({.icmp_errors = true}).value();
+  const auto other = UdpSocket::open({.bind = {loopback, 0}}).value();
+  const Endpoint closed = UdpSocket::open({.bind = {loopback, 0}}).value()->local();
+  SendBatch out(2);
+  out.add({.to = closed, .bytes = bytes_of("lost")});
+  out.add({.to = other->local(), .bytes = bytes_of("kept")});
+  EXPECT_TRUE(socket->send(out).failures.empty());
+  ASSERT_TRUE(wait_readable(other->fd(), 5s));
+  ASSERT_TRUE(wait_readable(socket->fd(), 5s));
+  std::vector<std::pair<Endpoint, std::string>> errors;
+  socket->read_errors([&](const Endpoint& to, ConstBytes quote) {
+    errors.emplace_back(to, as_string_view(quote));
+  });
+  EXPECT_EQ(errors, (decltype(errors){{closed, "lost"}}));
+  EXPECT_FALSE(wait_readable(socket->fd(), 0s));
 }
 
 }  // namespace

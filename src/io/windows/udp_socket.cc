@@ -157,6 +157,8 @@ int UdpSocket::send_one(Outgoing message) const {
   return ::WSASendMsg(fd(), &header, 0, &sent, nullptr, nullptr) == 0 ? 0 : last_errno();
 }
 
+void UdpSocket::read_errors(const PortUnreachable&) const {}
+
 std::uint32_t UdpSocket::drops() const { return 0; }
 
 }  // namespace ginnel::io

@@ -46,11 +46,12 @@ class ItemBytes {
 
 struct ControlItem {
   enum class Kind : std::uint8_t {
-    kReceived,    // see `event`; inject() a kUnknownIndex once its index is published
-    kTunPacket,   // an inner packet for the slow path, or an ICMP error
-    kUnrouted,    // see dataplane::Outcome::kUnrouted
-    kDeviceGone,  // the TUN device was deleted; reported once
-    kSendFailed,  // see `failure`
+    kReceived,         // see `event`; inject() a kUnknownIndex once its index is published
+    kTunPacket,        // an inner packet for the slow path, or an ICMP error
+    kUnrouted,         // see dataplane::Outcome::kUnrouted
+    kDeviceGone,       // the TUN device was deleted; reported once
+    kSendFailed,       // see `failure`
+    kPortUnreachable,  // an ICMP error for `failure.to`; the bytes are its quote
   };
   Kind kind = Kind::kReceived;
   dataplane::RxEvent event;  // use received() to get its bytes
@@ -79,8 +80,9 @@ class ControlQueue {
     if (bytes.size() > kItemBytesMax) return drop();
     using EventKind = dataplane::RxEvent::Kind;
     const bool is_unauthenticated =
-        item.kind == ControlItem::Kind::kReceived &&
-        (item.event.kind == EventKind::kDatagram || item.event.kind == EventKind::kUnknownIndex);
+        item.kind == ControlItem::Kind::kPortUnreachable ||
+        (item.kind == ControlItem::Kind::kReceived &&
+         (item.event.kind == EventKind::kDatagram || item.event.kind == EventKind::kUnknownIndex));
     if (is_unauthenticated && ring_.free_slots() <= ring_.capacity() / 4) return drop();
     item.storage.assign(bytes);
     const bool deferrable = item.event.deferrable;

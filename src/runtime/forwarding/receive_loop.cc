@@ -119,6 +119,13 @@ void ReceiveLoop::wait() {
   if (due) timeout = io::to_timespec(std::clamp(*due - io::now(), 0ns, kWakeupDelayMax));
   ::ppoll(ready, std::size(ready), due ? &timeout : nullptr, nullptr);
   if (ready[0].revents != 0) deps_.wakeup.acknowledge();
+  if ((ready[1].revents & POLLERR) == 0) return;
+  deps_.socket.read_errors([this](const Endpoint& to, ConstBytes quote) {
+    ControlItem item;
+    item.kind = ControlItem::Kind::kPortUnreachable;
+    item.failure.to = to;
+    deps_.control.push(item, quote);  // the next batch wakes the control thread
+  });
 }
 
 }  // namespace ginnel::forwarding

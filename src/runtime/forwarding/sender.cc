@@ -29,7 +29,8 @@ void Sender::report(const io::SendFailure& failure) {
 
 bool Sender::wait_writable() const {
   pollfd ready{current_socket().fd(), POLLOUT, 0};
-  return ::poll(&ready, 1, kSendTimeoutMs) == 1;
+  // A queued ICMP error also ends the wait, and would do so again at once.
+  return ::poll(&ready, 1, kSendTimeoutMs) == 1 && (ready.revents & POLLOUT) != 0;
 }
 
 }  // namespace ginnel::forwarding
