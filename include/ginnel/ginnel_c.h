@@ -143,8 +143,8 @@ typedef struct ginnel_error {
   char remedy_arguments[3][256]; /**< Such as the peer's name; each is truncated to fit. */
 } ginnel_error;
 /** Initializer for a ginnel_error. */
-#define GINNEL_ERROR_INIT                                                           \
-  {                                                                                 \
+#define GINNEL_ERROR_INIT                                    \
+  {                                                          \
     sizeof(ginnel_error), 0, {0}, {0}, {0}, 0, 0, {0}, {{0}} \
   }
 
@@ -385,7 +385,7 @@ typedef struct ginnel_failed {
 } ginnel_failed;
 /** Sends a message to one or more peers with application-level acknowledgment. The result's
  * `items` are the failures, of type ginnel_failed, and its error is the first one's. The peer
- * GINNEL_ANY selects one subscriber. */
+ * GINNEL_ANY selects one subscriber, which the result's `reached` names. */
 GINNEL_EXPORT ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers,
                                                size_t peer_count, const char* channel,
                                                const void* data, size_t size, int64_t timeout_ms);
@@ -534,7 +534,8 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 /** @name Requests
  * @{ */
 
-/** Peer name that addresses one live responder or subscriber of the channel, balancing the load. */
+/** Peer name that addresses one live node that serves the channel or port, balancing the load.
+ * "@any:KEY=VALUE" considers only the nodes with this ACL tag. */
 #define GINNEL_ANY "@any"
 /** Request flag: wait for a responder instead of failing with GINNEL_E_NOT_SERVED. */
 #define GINNEL_WAIT_FOR_RESPONDER 1
@@ -682,7 +683,8 @@ GINNEL_EXPORT int ginnel_whois_address(ginnel_node* node, const char* address,
                                        ginnel_identity_fn callback, void* user,
                                        ginnel_error* error);
 
-/** Connects to a port on which `peer`, which may be "@any", listens. The result has the `fd`. */
+/** Connects to a port on which `peer`, which may be "@any", listens. The result has the `fd`, and
+ * its `text` is the Id of the node that was reached. */
 GINNEL_EXPORT ginnel_future* ginnel_dial(ginnel_node* node, const char* peer, uint16_t port,
                                          int64_t timeout_ms);
 /** Options for ginnel_forward. */
@@ -918,6 +920,9 @@ typedef struct ginnel_result {
   ginnel_node* node;           /**< The started node, which the caller must close. */
   ginnel_outbox* outbox;       /**< The opened outbox, which the caller must free. */
   double rtt_seconds;          /**< Of a ping. */
+  /** For each peer of an acknowledged send, the Id of the node that acknowledged the message, or
+   * else that of the last attempt, or "" if there was none. Ends with NULL. */
+  const char* const* reached;
 } ginnel_result;
 /** Receives the result of a future. */
 typedef void (*ginnel_result_fn)(void* user, const ginnel_result* result);

@@ -231,4 +231,11 @@ struct Failed {
   Error error;       ///< Cause of the failure.
 };
 
+/// The result of Node::send_acked(): the list of its failures, which is empty on success.
+struct AckResult : std::vector<Failed> {
+  /// For each of the caller's peers, in order, the node that acknowledged the message, or else that
+  /// of the last attempt. Nil if there was none. This shows whom `@any` has selected.
+  std::vector<Id> reached;
+};
+
 }  // namespace ginnel

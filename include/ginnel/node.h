@@ -75,10 +75,13 @@ enum class IfUnserved {
   kWait,  ///< Retry until the timeout. Such requests may be reordered.
 };
 
-/// A peer name for Node::request() and Node::send_acked() that selects one responder or subscriber
-/// of the channel, possibly this node.
+/// A peer name that selects one node that serves the channel or port. With "@any:KEY=VALUE", that
+/// node must also have this ACL tag, which it cannot set itself. Any other suffix after the colon
+/// is a kUsage error. Message::from(), AckResult::reached, Stream::peer() and Socket::peer() show
+/// the choice. A node that is silent for one kind of call is avoided by all.
 ///
-/// The live one with the fewest unanswered calls from this node is chosen. If it no longer serves
+/// Streams and connections go to the other nodes in turn. For a request or an acknowledged message,
+/// the node with the fewest unanswered calls is chosen, possibly this one. If it no longer serves
 /// the channel or is overloaded, the next one is tried. If there is none, the call waits up to 3 s
 /// for one that is just starting. A call that may have been handled is never resent.
 ///
@@ -276,9 +279,8 @@ class GINNEL_EXPORT Node {
 
   /// Sends a message to one or more peers with application-level acknowledgment. The result lists
   /// the peers whose application did not consume it within `timeout`, and is empty on success.
-  Future<std::vector<Failed>> send_acked(const std::vector<std::string>& peers,
-                                         std::string_view channel, std::span<const std::byte> data,
-                                         std::chrono::nanoseconds timeout);
+  Future<AckResult> send_acked(const std::vector<std::string>& peers, std::string_view channel,
+                               std::span<const std::byte> data, std::chrono::nanoseconds timeout);
 
   /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
   /// resumes the delivery of its messages. With Loop::kExternal, it ends before it returns. Not
@@ -306,9 +308,8 @@ class GINNEL_EXPORT Node {
                                          IfUnserved unserved = IfUnserved::kFail);
 
   /// Opens a stream, which the remote application must accept within `timeout`. A node's memory
-  /// limits its streams, which count until they are destroyed.
-  /// kAnyResponder selects the other node with a stream handler that
-  /// has the fewest streams from this one, and moves on if it refuses or is silent.
+  /// limits its streams, which count until they are destroyed. kAnyResponder selects the other
+  /// nodes with a stream handler in turn, and moves on if one refuses or is silent.
   ///
   /// Errors: kTimeout, kNotServed (no stream handler on this channel), kRefused (the peer is at its
   /// limit), kLimit (this node is), kUnknownPeer, kWouldBlock (512 are being opened to this peer),
@@ -318,8 +319,8 @@ class GINNEL_EXPORT Node {
                                             std::chrono::nanoseconds timeout);
 
   /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h). The
-  /// port is not one of this host. If several programs on one daemon listen on it, the earliest
-  /// serves it.
+  /// port is not one of this host. If several programs on one daemon listen on it, they take
+  /// turns.
   ///
   /// Errors: kUsage (port 0, or on Windows), kPortBusy (an earlier subscription is not canceled),
   /// kFile or kPermission (no private directory or descriptor), kLimit, kClosed.

@@ -44,23 +44,27 @@ namespace ginnel {
 class GINNEL_EXPORT Socket {
  public:
   /// Takes ownership of `fd`, unless it is negative.
-  explicit Socket(int fd = -1) : fd_(fd) {}
+  explicit Socket(int fd = -1, const Id& peer = {}) : fd_(fd), peer_(peer) {}
   /// Move constructor.
-  Socket(Socket&& other) noexcept : fd_(other.release()) {}
+  Socket(Socket&& other) noexcept : fd_(other.release()), peer_(other.peer_) {}
   /// Closes this socket and takes over `other`.
   Socket& operator=(Socket&& other) noexcept {
     Socket previous(std::exchange(fd_, other.release()));
+    peer_ = other.peer_;
     return *this;
   }
   ~Socket();
 
   /// Returns the descriptor, or -1.
   int fd() const { return fd_; }
+  /// Returns the node that Node::dial() has reached. Nil for other sockets.
+  const Id& peer() const { return peer_; }
   /// Passes the descriptor to the caller, who must close it.
   int release() { return std::exchange(fd_, -1); }
 
  private:
   int fd_;
+  Id peer_;
 };
 
 /// A Unix socket in a directory that only this user can enter.

@@ -167,7 +167,8 @@ class Result(c.Structure):
     _fields_ = [("size", S), ("error", c.POINTER(Error)), ("reply", c.POINTER(Message)),
                 ("stream", P), ("fd", c.c_int), ("lock", P),
                 ("text", c.c_char_p), ("revision", c.c_uint64), ("items", c.POINTER(P)), ("item_count", S),
-                ("count", S), ("unhandled", S), ("node", P), ("outbox", P), ("rtt_seconds", c.c_double)]
+                ("count", S), ("unhandled", S), ("node", P), ("outbox", P), ("rtt_seconds", c.c_double),
+                ("reached", c.POINTER(c.c_char_p))]
 
 
 class Identity(c.Structure):

@@ -27,9 +27,9 @@ from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscripti
 from ._native import lib
 from ._outbox import Expired, Outbox, open_outbox, report_to
 from ._metadata import Metadata
-from ._socket import Connection, Identity, ListeningSocket, SocketPath, checked_port
+from ._socket import Connection, DialedSocket, Identity, ListeningSocket, SocketPath, checked_port
 from ._stream import Stream
-from ._types import Failed, Master, Undelivered
+from ._types import AckResult, Master, Undelivered
 
 _open_nodes: weakref.WeakSet[Node] = weakref.WeakSet()
 
@@ -292,14 +292,15 @@ class Node(NodeHandle):
 
     @blocking
     def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
-                   timeout: float | None = 10) -> Future[list[Failed]]:
+                   timeout: float | None = 10) -> Future[AckResult]:
         """Sends a message to one or more peers, and waits for their handlers to process it.
 
-        Returns the failures, so an empty list means success. The peer `"@any"` selects one subscriber.
+        Returns the failures, so an empty list means success. The peer `"@any"` selects one subscriber,
+        and `"@any:KEY=VALUE"` one with this ACL tag. The result's `reached` says which.
         """
         names = to_string_array([peers] if isinstance(peers, str) else peers)
         call = lib.ginnel_send_acked(self._checked_handle(), names, len(names) - 1, *_call_arguments(channel, data, timeout))
-        return Future(call, _types.to_failures, tolerate=lambda _: True)
+        return Future(call, _types.to_ack_result, tolerate=lambda _: True)
 
     @blocking
     def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
@@ -341,13 +342,13 @@ class Node(NodeHandle):
         return _socket.node_whois(self, connection)
 
     @blocking
-    def dial(self, peer: str, port: int, timeout: float | None = 10) -> Future[socket.socket]:
+    def dial(self, peer: str, port: int, timeout: float | None = 10) -> Future[DialedSocket]:
         """Returns a TCP socket that is connected to a port on which `peer` listens. Linux only.
 
         With `"@any"`, listeners are tried until a server accepts. A truncated connection is reset.
         """
         call = lib.ginnel_dial(self._checked_handle(), c_string(peer), checked_port(port), milliseconds(timeout))
-        return Future(call, lambda result: socket.socket(fileno=result.fd))
+        return Future(call, _socket.to_dialed)
 
     def forward(self, peer: str, port: int, timeout: float | None = 10) -> SocketPath:
         """For clients that make their own connections: calls `dial()` for each one to the returned path.

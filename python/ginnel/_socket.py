@@ -61,6 +61,18 @@ class ListeningSocket(socket.socket):
             self.close()
 
 
+class DialedSocket(socket.socket):
+    """The `socket.socket` that `Node.dial()` returns. `peer` is the Id of the node that was reached."""
+
+    peer = ""
+
+
+def to_dialed(result: Any) -> DialedSocket:
+    out = DialedSocket(fileno=result.fd)
+    out.peer = decode(result.text)
+    return out
+
+
 def listen_path(node: NodeHandle, port: int, fd: c.c_int | None = None) -> SocketPath:
     path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)
     return SocketPath(node, create_handle(lib.ginnel_listen, node._checked_handle(), checked_port(port), fd, path),

@@ -20,6 +20,16 @@ class Failed(NamedTuple):
     error: GinnelError
 
 
+class AckResult(list[Failed]):
+    """The result of `Node.send_acked()`: the list of its failures, which is empty on success.
+
+    - `reached`: for each of the caller's peers, the Id of the node that acknowledged the message, or else that of the
+      last attempt. Empty if there was none. This shows whom `"@any"` has selected.
+    """
+
+    reached: list[str]
+
+
 class Peer(NamedTuple):
     """A snapshot of a peer and the path to it.
 
@@ -210,11 +220,13 @@ def to_undelivered(view: Any) -> Undelivered:
                        GinnelError._from_c(message.error[0]))
 
 
-def to_failures(result: Any) -> list[Failed]:
+def to_ack_result(result: Any) -> AckResult:
     if result.error and not result.item_count:  # the call itself is invalid
         raise GinnelError._from_c(result.error[0])
     items = to_list(c.POINTER(_native.Failed), lambda view: view[0])(result)
-    return [Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in items]
+    out = AckResult(Failed(decode(item.peer), GinnelError._from_c(item.error[0])) for item in items)
+    out.reached = from_string_array(result.reached)
+    return out
 
 
 def to_endpoints(result: Any) -> Endpoints:

@@ -35,7 +35,7 @@ from ._handle import Subscription
 from ._lock import Lock
 from ._message import Message, Request, check_concurrency
 from ._metadata import Value
-from ._socket import Connection, Identity, ListeningSocket, SocketPath
+from ._socket import DialedSocket, Connection, Identity, ListeningSocket, SocketPath
 from ._stream import CHUNK_BYTES
 from ._types import Master, Member, Peer, Undelivered
 
@@ -157,7 +157,7 @@ class Node:
         """See `ginnel.Node.whois()`. A transport has the socket as `get_extra_info("socket")`."""
         return self._node.whois(connection)
 
-    async def dial(self, peer: str, port: int, timeout: float | None = 10) -> socket.socket:
+    async def dial(self, peer: str, port: int, timeout: float | None = 10) -> DialedSocket:
         """See `ginnel.Node.dial()`. Pass the result as `sock` to `asyncio.open_connection()` or `create_connection()`."""
         out = await completion(start(self._node.dial, peer, port, timeout), socket.socket.close)
         out.setblocking(False)

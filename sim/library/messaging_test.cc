@@ -209,6 +209,23 @@ TEST_F(SimulatedMessaging, AnyResponderBalancesAndSkipsDeadPeers) {
   EXPECT_EQ(a_.diagnostics().responders("work").value(), std::vector{b_.id()});
 }
 
+TEST_F(SimulatedMessaging, AcknowledgedSendReportsWhomItReached) {
+  const AckResult result = a_.send_acked({"nobody", "@any", "b"}, "count", {}, 1s).get();
+  EXPECT_EQ(result.size(), 1u);
+  EXPECT_EQ(result.reached, (std::vector{Id(), b_.id(), b_.id()}));
+}
+
+TEST_F(SimulatedMessaging, InvalidAnyTargetIsAUsageError) {
+  for (const char* target : {"@any:", "@any:web", "@any:=web", "@any:role=a b"}) {
+    EXPECT_EQ(a_.request(target, "work", "", 1s).get().error().code, Errc::kUsage) << target;
+    EXPECT_EQ(a_.send_acked({target}, "count", {}, 1s).get().at(0).error.code, Errc::kUsage);
+    EXPECT_EQ(a_.open_stream(target, "web", 1s).get().error().code, Errc::kUsage);
+  }
+  EXPECT_EQ(a_.send("@any:role=web", "count", "").error().code, Errc::kUsage);
+  EXPECT_EQ(a_.send_acked({"@any:role=web"}, "count", {}, 5s).get().at(0).error.code,
+            Errc::kNoSubscriber);
+}
+
 TEST_F(SimulatedMessaging, AnyResponderAvoidsABusyOne) {
   std::vector<Request> stuck;
   const auto at_a = a_.on_request("work", [&](const Request& r) { stuck.push_back(r); });

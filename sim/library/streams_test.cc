@@ -284,6 +284,79 @@ TEST_F(SimulatedAnyStream, MovesOnFromListenersThatRefuseOrAreSilent) {
   for (int i = 0; i < 3; ++i) EXPECT_EQ(open(), "d");
 }
 
+TEST_F(SimulatedAnyStream, ServerThatClosesAtOnceGetsOnlyItsTurn) {
+  for (const char* name : {"b", "c"}) listen(name);
+  const auto failing = net_["d"].on_stream("web", [](Stream stream) { stream.reset(); });
+  ASSERT_TRUE(net_["a"].wait_online(10s).get());
+  net_.run_for(3s);
+  std::map<Id, int> counts;
+  for (int i = 0; i < 60; ++i) {
+    streams_.push_back(net_["a"].open_stream(kAnyResponder, "web", 10s).get().value());
+    ++counts[streams_.back().peer()];
+    net_.run_for(50ms);
+  }
+  for (const char* name : {"b", "c", "d"}) EXPECT_EQ(counts[net_[name].id()], 20) << name;
+}
+
+TEST_F(SimulatedAnyStream, AlternatingChannelsEachReachAllListeners) {
+  std::vector<Subscription> others;
+  for (const char* name : {"b", "c"}) {
+    listen(name);
+    others.push_back(net_[name].on_stream("db", [this](Stream s) { streams_.push_back(s); }));
+  }
+  ASSERT_TRUE(net_["a"].wait_online(10s).get());
+  net_.run_for(3s);
+  std::map<std::string, int> counts;
+  for (int i = 0; i < 10; ++i) {
+    ++counts[open()];
+    ASSERT_TRUE(net_["a"].open_stream(kAnyResponder, "db", 10s).get());
+  }
+  EXPECT_EQ(counts, (std::map<std::string, int>{{"b", 5}, {"c", 5}}));
+}
+
+TEST_F(SimulatedAnyStream, HandlersOfOneNodeTakeTurns) {
+  listen("b");
+  const auto second = net_["b"].on_stream("web", [this](Stream stream) {
+    accepted_by_ = "second";
+    streams_.push_back(std::move(stream));
+  });
+  std::map<std::string, int> counts;
+  for (int i = 0; i < 10; ++i) ++counts[finish(net_["a"].open_stream("b", "web", 10s))];
+  EXPECT_EQ(counts, (std::map<std::string, int>{{"b", 5}, {"second", 5}}));
+}
+
+// No session with `c` exists, so only the selector can remember its silence.
+TEST_F(SimulatedAnyStream, RequestsAvoidANodeThatWasSilentForAStream) {
+  std::vector<Subscription> responders;
+  for (const char* name : {"b", "c"}) {
+    listen(name);
+    responders.push_back(
+        net_[name].on_request("work", [](const Request& r) { r.reply("").value(); }));
+  }
+  Node& a = net_["a"];
+  net_.link("a", "c", {.loss = 1});
+  net_.link("hub", "c", {.loss = 1});
+  ASSERT_TRUE(
+      net_.run_until([&] { return a.diagnostics().responders("work").get().value().size() == 2; }));
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(open(), "b");
+  const auto start = net_.now();
+  for (int i = 0; i < 6; ++i)
+    EXPECT_EQ(a.request(kAnyResponder, "work", "", 3s).get().value().from_name(), "b");
+  EXPECT_LT(net_.now() - start, 400ms) << "a request has waited for c";
+}
+
+TEST_F(SimulatedAnyStream, FailingRequestHandlerDoesNotCostItsNodeStreams) {
+  for (const char* name : {"b", "c"}) listen(name);
+  const auto good = net_["b"].on_request("web", [](const Request& r) { r.reply("").value(); });
+  const auto bad = net_["c"].on_request("web", [](const Request& r) { r.fail().value(); });
+  Node& a = net_["a"];
+  net_.run_for(3s);
+  int failures = 0;
+  for (int i = 0; i < 30; ++i) failures += !a.request(kAnyResponder, "web", "", 3s).get();
+  EXPECT_EQ(failures, 5);
+  EXPECT_NE(open(), open());
+}
+
 TEST_F(SimulatedAnyStream, WaitsBrieflyForAListener) {
   ASSERT_TRUE(net_["b"].wait_online(10s).get());
   EXPECT_EQ(open(), "E_NOT_SERVED");

@@ -18,6 +18,11 @@ struct NullWorkload : Workload {
   void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
   void on_ack_result(MachineId, const node::AckCompleted&) override {}
   void on_packet(MachineId, ConstBytes) override {}
+  void on_datagram_sent(MachineId from, ConstBytes bytes) override {
+    if (bytes.size() >= 16 && bytes[0] == std::byte{4})
+      last_data[from] = to_vector(bytes.first(16));
+  }
+  std::map<MachineId, ByteVector> last_data;  // the header of a WireGuard data message
 };
 
 // One end of the stream. Writes a pattern and verifies the other end's.
@@ -191,6 +196,26 @@ TEST(StreamFaults, SurvivesSuspendShorterThanRetain) {
   env.run(60s);
   env.world.resume(env.b.machine);
   env.expect_complete();
+}
+
+// The forger sees the traffic, so its errors quote real packets.
+TEST(StreamFaults, SurvivesForgedIcmpErrorsOnASlowLossyLink) {
+  StreamFixture env(NatKind::kOpen);
+  Attachment& wan = env.world.net().attachment(env.wan_of(env.a.machine));
+  for (Link* link : {&wan.up, &wan.down})
+    link->set_config({.delay = 150ms, .loss = 0.15, .rate_bits = 128'000});
+  int forged = 0;
+  for (const Instant end = env.world.now() + 90s; env.world.now() < end; env.step()) {
+    for (const StreamPeer* victim : {&env.a, &env.b}) {
+      node::Node& node = *env.network.node(victim->machine);
+      const auto at = node.sessions().find(env.network.host(victim->other).id())->udp_endpoint();
+      if (!at) continue;
+      node.handle_port_unreachable(env.world.now(), *at, env.workload.last_data[victim->machine]);
+      ++forged;
+    }
+  }
+  EXPECT_GT(forged, 1000);
+  EXPECT_FALSE(env.a.error || env.b.error || env.a.corrupted || env.b.corrupted);
 }
 
 TEST(StreamFaults, AbortsBothEndsAfterSuspendLongerThanRetain) {

@@ -22,10 +22,11 @@ using api::start_call;
 constexpr Nanoseconds kTryLockTimeout = 30s;
 // How long subscribers() and responders() wait for the node to learn them.
 constexpr Nanoseconds kDiscoveryTimeout = 10s;
-static_assert(kAnyResponder == node::kAnyAlias);
+static_assert(kAnyResponder == kAnyAlias);
 
-std::vector<Failed> all_failed(const std::vector<std::string>& peers, const Error& error) {
-  std::vector<Failed> out;
+AckResult all_failed(const std::vector<std::string>& peers, const Error& error) {
+  AckResult out;
+  out.reached.resize(peers.size());
   for (const std::string& peer : peers) out.push_back({peer, error});
   return out;
 }
@@ -182,11 +183,10 @@ Future<Result<void, Error>> Node::flush(std::chrono::nanoseconds timeout) {
   });
 }
 
-Future<std::vector<Failed>> Node::send_acked(const std::vector<std::string>& peers,
-                                             std::string_view channel,
-                                             std::span<const std::byte> data,
-                                             std::chrono::nanoseconds timeout) {
-  return api::make_future<std::vector<Failed>>(
+Future<AckResult> Node::send_acked(const std::vector<std::string>& peers, std::string_view channel,
+                                   std::span<const std::byte> data,
+                                   std::chrono::nanoseconds timeout) {
+  return api::make_future<AckResult>(
       api::executor_of(impl_.get()),
       [peers](const Error& error) { return all_failed(peers, error); },
       [&](auto done, const auto& token) {

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "base/printable.h"
+#include "base/route_rule.h"
+
 namespace ginnel {
 
 namespace {
@@ -27,6 +30,13 @@ std::string strip_domain(std::string name, std::string_view network) {
 }
 
 }  // namespace
+
+std::optional<Error> check_any_target(std::string_view peer) {
+  if (!is_any_target(peer) || peer == kAnyAlias) return std::nullopt;
+  const std::string_view tag = tag_of_any_target(peer);
+  if (is_selector(tag) && std::ranges::count(tag, '=') > 0) return std::nullopt;
+  return Error{Errc::kUsage, "invalid target " + printable(peer) + ": expected @any:KEY=VALUE", ""};
+}
 
 bool is_same_name(std::string_view a, std::string_view b) {
   return std::ranges::equal(a, b, {}, ascii_lower, ascii_lower);

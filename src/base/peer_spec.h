@@ -18,6 +18,20 @@ namespace ginnel {
 
 // Alias for the current Master. Peer names cannot start with @.
 inline constexpr std::string_view kMasterAlias = "@master";
+// Alias for any one node that serves the channel. "@any:KEY=VALUE" also requires an ACL tag.
+inline constexpr std::string_view kAnyAlias = "@any";
+
+// Returns true for kAnyAlias, with or without a tag, even an invalid one.
+constexpr bool is_any_target(std::string_view peer) {
+  return peer.starts_with(kAnyAlias) &&
+         (peer.size() == kAnyAlias.size() || peer[kAnyAlias.size()] == ':');
+}
+// Returns what follows the colon of such a target, or an empty string.
+constexpr std::string_view tag_of_any_target(std::string_view target) {
+  return target.size() > kAnyAlias.size() ? target.substr(kAnyAlias.size() + 1) : "";
+}
+// Returns a kUsage error if `peer` is such a target, but its tag is not KEY=VALUE.
+std::optional<Error> check_any_target(std::string_view peer);
 
 // ASCII case-insensitive comparison (RFC 4343 section 3).
 bool is_same_name(std::string_view a, std::string_view b);

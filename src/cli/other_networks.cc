@@ -78,6 +78,8 @@ Error suggest_other_network(Error error, const Context& context, const Arguments
 
 Result<void, Error> check_domain(const Context& context, const Arguments& arguments,
                                  const std::string& peer) {
+  if (auto error = check_any_target(peer)) return Fail(*std::move(error));
+  if (is_any_target(peer)) return {};  // the value of a tag may contain dots
   if (!PeerSpec::parse(peer, "").has_foreign_domain()) return {};
   const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status) return Fail(status.error());

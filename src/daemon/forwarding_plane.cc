@@ -41,6 +41,8 @@ void ForwardingPlane::dispatch(Instant now, ControlItem& item) {
         node_.handle_too_large(now, item.failure.to, item.failure.datagram_bytes);
       }
       return;
+    case ControlItem::Kind::kPortUnreachable:
+      return node_.handle_port_unreachable(now, item.failure.to, item.bytes());
     case ControlItem::Kind::kDeviceGone:
       if (device_gone_) device_gone_();
       return;

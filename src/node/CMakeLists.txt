@@ -7,6 +7,7 @@ ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc lookups.cc node.cc node_state.cc
     peer_resolver.cc persistent_state.cc receive.cc timers.cc
     session/admission_control.cc session/authorization.cc session/backlog.cc
+    session/crash_detector.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
     session/packet_builder.cc session/session_manager.cc port_search/port_search_manager.cc
     port_search/trial_manager.cc session/work_meter.cc
@@ -102,6 +103,7 @@ ginnel_test(node_test
     tests/hubs/multi_hub_test.cc tests/node_host_test.cc tests/node_test.cc
     tests/security/per_peer_quota_test.cc tests/hubs/registry_test.cc
     tests/connectivity/relay_rate_test.cc tests/connectivity/relay_selection_test.cc
+    tests/messaging/killed_peer_test.cc
     tests/messaging/requests_test.cc tests/hubs/secret_network_test.cc
     tests/messaging/streams_test.cc tests/messaging/to_master_test.cc
     tests/messaging/undelivered_test.cc tests/connectivity/wg_client_test.cc

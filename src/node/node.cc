@@ -74,6 +74,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       packets_(state_.context(), state_.rng, session_manager_, paths_, transports_, relay_shaper_,
                link_repair_, messaging_, cluster_, records_, hub_, hub_client_, connector_,
                status_),
+      crashes_(state_.context(), paths_, relay_shaper_, packets_, messaging_),
       port_searches_(state_.context(), local_endpoints_, paths_, packets_, state_.rng),
       trials_(state_.context(), paths_, port_searches_, transports_, packets_, state_.rng),
       duplicates_(state_.context(), *this, session_manager_, election_manager_),
@@ -351,6 +352,7 @@ void Node::handle_session_closing(Session& session, const Error& reason) {
   peer_relays_.handle_session_closing(session);
   relay_shaper_.remove_session(session.handle);
   duplicates_.forget(session.handle);
+  crashes_.forget(session.handle);
 }
 
 // --- ChangeObserver

@@ -36,6 +36,7 @@
 #include "node/session/admission_control.h"
 #include "node/session/authorization.h"
 #include "node/session/backlog.h"
+#include "node/session/crash_detector.h"
 #include "node/session/duplicate_detector.h"
 #include "node/session/evictor.h"
 #include "node/session/hello_handler.h"
@@ -149,6 +150,10 @@ class Node final : ChangeObserver,
   // `local` is the address at which the datagram arrived, if known.
   void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                        const Address& local = {});
+  // Reports an ICMP "port unreachable" for a datagram to `to`, which starts with `quote`.
+  void handle_port_unreachable(Instant now, const Endpoint& to, ConstBytes quote) {
+    crashes_.handle_port_unreachable(now, to, quote);
+  }
   void handle_tun_packet(Instant now, ConstBytes packet);
   // A busy node limits its work per call and makes next_timeout() due, so that the driver reads the
   // socket in between. See docs/design/runtime.md, "Overload".
@@ -354,6 +359,7 @@ class Node final : ChangeObserver,
   Lookups lookups_;
   SessionManager session_manager_;
   PacketBuilder packets_;
+  CrashDetector crashes_;
   PortSearchManager port_searches_;
   TrialManager trials_;
   DuplicateDetector duplicates_;

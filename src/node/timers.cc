@@ -151,6 +151,7 @@ struct Node::TimerTable {
       }),
       timer_of<&Node::directory_client_>(),
       timer_of<&Node::lookups_>([](Node& node, Instant now) { node.release_packets(now); }),
+      timer_of<&Node::crashes_>(),
       timer_of<&Node::messaging_>(),
       timer_of<&Node::cluster_>(),
       {[](const Node& node) { return node.local_endpoints_.nat().next_timeout(); },
@@ -260,6 +261,7 @@ void Node::schedule_session(Instant now, Session& session) {
   trials_.review(now, session);
   table_builder_.review(session);
   messaging_.update_peer_timeout(now, session);
+  crashes_.review(now, session);
   if (session.last_used > now - 1s && session.messages.has_unacknowledged()) {
     state_.idle.record_use(now);  // messages are in flight
     session.data_at = now;

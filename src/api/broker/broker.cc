@@ -359,6 +359,7 @@ void Broker::handle(Instant now, const node::Event& event) {
   } else if (const auto* acked = std::get_if<node::AckCompleted>(&event)) {
     complete({.call = acked->call,
               .error = acked->error,
+              .peer = acked->peer,
               .was_delivered = acked->was_delivered,
               .is_rejected = acked->is_rejected});
   } else if (const auto* request = std::get_if<node::RequestCompleted>(&event)) {

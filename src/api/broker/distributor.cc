@@ -18,11 +18,6 @@ node::Flow observer_window(node::Flow flow) {
   return flow;
 }
 
-// Identifies a subscriber and a channel to the OutlierDetector.
-node::Flow outlier_key(std::uint64_t serial, const node::Flow& flow) {
-  return {{}, {flow.key.kind, flow.key.channel, serial}};
-}
-
 Outcome outcome_of(const wire::Reply& reply) {
   using Code = wire::ReplyCode;
   if (reply.code == Code::kOk) return Outcome::kHandled;
@@ -161,28 +156,29 @@ bool Distributor::has_capacity(const Subscriber& subscriber, const node::Flow& f
   return fits_window({client.consumed.usage(flow), client.consumed.total_usage()}, window, 1);
 }
 
-// Chooses the least busy responder that is not ejected. Equals take turns.
 Distributor::Subscriber* Distributor::choose_responder(Instant now,
                                                        const std::vector<Subscriber*>& responders,
-                                                       const node::Flow& flow) const {
-  return *std::ranges::min_element(responders, {}, [&](const Subscriber* responder) {
-    return std::tuple(!has_capacity(*responder, flow, kCallWindowBytes),
-                      outliers_.is_ejected(now, outlier_key(responder->serial, flow)),
-                      responder->open_deliveries, responder->last_delivery);
-  });
+                                                       const node::Flow& flow) {
+  if (responders.size() == 1) return responders.front();
+  std::vector<decltype(selector_)::Candidate> candidates;
+  for (const Subscriber* responder : responders) {
+    candidates.push_back({.member = responder->serial,
+                          .penalty = !has_capacity(*responder, flow, kCallWindowBytes),
+                          .load = responder->open_deliveries});
+  }
+  return responders[selector_.choose(now, flow.key, candidates)];
 }
 
 // Applies the rules of MessageSender::fail_listener() to the programs of this node.
 void Distributor::count_outcome(Instant now, const Subscriber& responder,
                                 const node::IncomingRecord& record, Outcome outcome) {
   if (responder.is_observer || (!record.is_request() && !record.is_to_any())) return;
-  const node::Flow key = outlier_key(responder.serial, record.flow);
+  const node::KcpStreamKey& key = record.flow.key;
   if (outcome == Outcome::kHandled || outcome == Outcome::kRejected)
-    return outliers_.handle_answer(now, key);
+    return selector_.handle_answer(now, key, responder.serial);
   if (outcome != Outcome::kFailed || record.durable.deliveries > 0) return;
-  outliers_.handle_failure(
-      now, key, Errc::kReplyFailed, subscribers_of(record.flow.key).consumers,
-      [&](const Subscriber* other) { return outlier_key(other->serial, key); });
+  selector_.handle_failure(now, key, responder.serial, Errc::kReplyFailed,
+                           subscribers_of(key).consumers, &Subscriber::serial);
 }
 
 void Distributor::resume(Instant now, const node::Flow& flow) {
@@ -271,7 +267,7 @@ void Distributor::deliver(Instant now, OpenRecord next,
   const bool may_expire = record.is_call() && open->needs_ack && recipients.size() == 1;
   for (Subscriber* subscriber : recipients) {
     Client& client = clients_.at(subscriber->client);
-    subscriber->last_delivery = ++last_delivery_;
+    ++last_delivery_;
     ++subscriber->open_deliveries;
     open->pending.push_back(subscriber->client);
     client.deliveries.emplace(last_delivery_,

@@ -10,7 +10,7 @@
 #include <functional>
 
 #include "api/broker/protocol.h"
-#include "node/messaging/outlier_detector.h"
+#include "node/messaging/selector.h"
 #include "node/node.h"
 
 namespace ginnel::broker {
@@ -46,7 +46,6 @@ class Distributor {
     bool is_observer = false;
     std::uint64_t serial = 0;  // unique among all clients
     std::size_t open_deliveries = 0;
-    std::uint64_t last_delivery = 0;
     std::uint64_t missed = 0;  // not yet reported
   };
   struct Subscribers {
@@ -90,7 +89,7 @@ class Distributor {
   Subscribers subscribers_of(const node::KcpStreamKey& key) const;
   bool has_capacity(const Subscriber& subscriber, const node::Flow& flow, std::size_t window) const;
   Subscriber* choose_responder(Instant now, const std::vector<Subscriber*>& responders,
-                               const node::Flow& flow) const;
+                               const node::Flow& flow);
   void count_outcome(Instant now, const Subscriber& responder, const node::IncomingRecord& record,
                      Settle::Outcome outcome);
   void resume(Instant now, const node::Flow& flow);
@@ -106,8 +105,8 @@ class Distributor {
   const Notify notify_;
   std::map<ClientId, Client> clients_;
   node::PatternMap<std::vector<Subscriber*>> subscribers_;
-  std::map<node::Flow, FlowState> flows_;  // those with open records
-  node::OutlierDetector outliers_;
+  std::map<node::Flow, FlowState> flows_;   // those with open records
+  node::Selector<std::uint64_t> selector_;  // by Subscriber::serial
   std::uint64_t last_delivery_ = 0;
   std::uint64_t last_serial_ = 0;
 };

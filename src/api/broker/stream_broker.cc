@@ -50,7 +50,7 @@ void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
   using Code = wire::StreamReset::Code;
   const node::StreamId& id = incoming.id;
   if (!is_served(incoming.channel)) return core_.streams().reject(id, Code::kNotServed);
-  const Key listener = listeners_.lower_bound(incoming.channel)->second;
+  const Key listener = choose_listener(incoming.channel);
   const Key key{listener.client, ++next_id_};
   if (entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
   if (!core_.streams().accept(id)) return;
@@ -58,6 +58,15 @@ void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
   entry.peer = identity_of(id.peer);
   notify_(key.client, StreamAccepted{key.number, listener.number, entry.peer});
   deliver(entry);
+}
+
+// The outcome of a stream is invisible here, so the programs take turns, and no time is needed.
+StreamBroker::Key StreamBroker::choose_listener(const std::string& channel) {
+  std::vector<node::Selector<Key>::Candidate> candidates;
+  for (auto [it, end] = listeners_.equal_range(channel); it != end; ++it)
+    candidates.push_back({it->second});
+  return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
+      .member;
 }
 
 // An application sees exactly what the access rules see.

@@ -58,6 +58,7 @@ class StreamBroker {
   bool apply(Entry& entry, const StreamClose& close);
   void handle_opened(const node::StreamOpened& opened);
   void handle_incoming(const node::StreamIncoming& incoming);
+  Key choose_listener(const std::string& channel);
   Entry& add(const Key& key, const node::StreamId& id);
   Entry* find(const node::StreamId& id);
   bool consume(Entry& entry, std::uint64_t bytes_read);
@@ -70,7 +71,8 @@ class StreamBroker {
 
   node::Node& core_;
   const Notify notify_;
-  std::multimap<std::string, Key> listeners_;  // by channel, earliest first
+  std::multimap<std::string, Key> listeners_;  // by channel
+  node::Selector<Key> selector_;
   PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
   std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
   std::map<Key, Entry> entries_;          // bounded by the core

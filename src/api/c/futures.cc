@@ -26,8 +26,13 @@ const ginnel_result& wait_for_result(ginnel_future* future) {
 
 }  // namespace
 
-void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t) {
-  for (const auto& [peer, error] : view.keep(std::move(failures))) {
+void present_result(ResultView& view, AckResult result, std::nullptr_t) {
+  auto& reached = view.keep(std::vector<const char*>());
+  for (const Id& node : result.reached)
+    reached.push_back(view.keep(node.is_nil() ? std::string() : node.text()).c_str());
+  reached.push_back(nullptr);
+  view.reached = reached.data();
+  for (const auto& [peer, error] : view.keep(std::move(result))) {
     const ginnel_error* const reason = &view.keep(to_c_error(error));
     view.add(ginnel_failed{sizeof(ginnel_failed), peer.c_str(), reason});
     if (!view.error) view.error = reason;

@@ -41,7 +41,7 @@ void present_result(ResultView& view, Result<T, Error> result, const auto& prese
   if (!result) return view.fail(result.error());
   if constexpr (!std::is_void_v<T>) present(view, view.keep(*std::move(result)));
 }
-void present_result(ResultView& view, std::vector<Failed> failures, std::nullptr_t);
+void present_result(ResultView& view, AckResult result, std::nullptr_t);
 
 inline void present_text(ResultView& view, const std::string& text) { view.text = text.c_str(); }
 inline void present_count(ResultView& view, std::size_t count) { view.count = count; }

@@ -69,7 +69,10 @@ int ginnel_whois_address(ginnel_node* node, const char* address, ginnel_identity
 ginnel_future* ginnel_dial(ginnel_node* node, const char* peer, uint16_t port, int64_t timeout_ms) {
   return start_future(
       node && peer, [&] { return node->node.dial(peer, port, to_timeout(timeout_ms)); },
-      [](ResultView& view, ginnel::Socket& socket) { view.fd = socket.release(); });
+      [](ResultView& view, ginnel::Socket& socket) {
+        view.text = view.keep(socket.peer().text()).c_str();
+        view.fd = socket.release();
+      });
 }
 
 }  // extern "C"

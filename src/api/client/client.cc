@@ -3,6 +3,7 @@
 #include <ginnel/node.h>
 #include <ginnel/remedy.h>
 
+#include "base/peer_spec.h"
 #include "node/common/reserved_channels.h"
 #include "node/node.h"
 
@@ -18,6 +19,7 @@ std::optional<Error> check_arguments(std::string_view peer, std::string_view cha
     return Error{Errc::kUsage, "the name " + std::string(channel) + " is reserved", ""};
   if (peer.size() > broker::kPeerTextBytesMax)
     return Error{Errc::kUsage, "peer name exceeds 255 bytes", ""};
+  if (auto error = check_any_target(peer)) return error;
   if (bytes > wire::kMessageBytesMax)
     return Error{Errc::kTooLarge, "message exceeds 16 MiB", "send it on a stream instead"};
   return std::nullopt;
@@ -45,16 +47,18 @@ void explain_errors(const Executor& executor, Notification& value) {
 // Collects the results of one send_acked().
 struct AckedResults {
   std::vector<std::optional<Failed>> results;  // each is written by one thread
+  std::vector<Id> reached;                     // likewise
   std::atomic<std::size_t> remaining;
-  std::function<void(std::vector<Failed>)> done;
+  std::function<void(AckResult)> done;
 
   void finish_one() {
     if (--remaining > 0) return;
-    std::vector<Failed> failed;
+    AckResult out;
+    out.reached = std::move(reached);
     for (auto& result : results) {
-      if (result) failed.push_back(*std::move(result));
+      if (result) out.push_back(*std::move(result));
     }
-    done(std::move(failed));
+    done(std::move(out));
   }
 };
 
@@ -81,7 +85,7 @@ Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
 Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
                                  std::string_view channel, ConstBytes data, Nanoseconds timeout) {
   if (auto error = check_message(peer, channel, data.size())) return Fail(*std::move(error));
-  if (peer == kAnyResponder) {
+  if (is_any_target(peer)) {
     return Fail(executor_->explain({Errc::kUsage,
                                     "only a request or an acknowledged message can go to @any",
                                     Remedy::kSendAcknowledged}));
@@ -100,11 +104,12 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
 }
 
 void Client::send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                        ConstBytes data, Nanoseconds timeout,
-                        std::function<void(std::vector<Failed>)> done, const CancelToken& token) {
+                        ConstBytes data, Nanoseconds timeout, std::function<void(AckResult)> done,
+                        const CancelToken& token) {
   if (peers.empty()) return done({});
   const auto state = std::make_shared<AckedResults>();
   state->results.resize(peers.size());
+  state->reached.resize(peers.size());
   state->remaining = peers.size();
   state->done = std::move(done);
   const broker::Payload payload = broker::make_payload(to_vector(data));
@@ -114,6 +119,7 @@ void Client::send_acked(const std::vector<std::string>& peers, std::string_view 
         start({0, broker::Call::Kind::kAcked, peers[i], std::string(channel), timeout, payload},
               [state, i, peer = peers[i]](const broker::Completed& result) {
                 if (result.error) state->results[i] = Failed{peer, *result.error};
+                state->reached[i] = result.peer;
                 state->finish_one();
               }));
   }

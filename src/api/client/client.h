@@ -29,7 +29,7 @@ class Client {
   Result<void, Error> send(SendQueue::Kind kind, std::string_view peer, std::string_view channel,
                            ConstBytes data, Nanoseconds timeout);
   void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
-                  Nanoseconds timeout, std::function<void(std::vector<Failed>)> done,
+                  Nanoseconds timeout, std::function<void(AckResult)> done,
                   const CancelToken& token);
   // Returns the number of the call, or 0 if it is invalid.
   std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});

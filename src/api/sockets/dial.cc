@@ -1,6 +1,7 @@
 #include "api/sockets/dial.h"
 
 #include "api/sockets/connect_status.h"
+#include "base/peer_spec.h"
 #include "io/clock.h"
 
 namespace ginnel::api {
@@ -102,7 +103,7 @@ void Dial::read_status() {
 
 // The node returns to a listener that has refused only if it finds no other.
 bool Dial::has_alternative() const {
-  return to_.peer == kAnyResponder && !refused_by_.contains(stream_->peer()) &&
+  return is_any_target(to_.peer) && !refused_by_.contains(stream_->peer()) &&
          refused_by_.size() < broker::kAvoidedListenersMax;
 }
 

@@ -7,6 +7,7 @@
 #include "api/sockets/descriptor_share.h"
 #include "api/sockets/port_forwarder.h"
 #include "api/sockets/port_service.h"
+#include "base/peer_spec.h"
 #include "io/linux/private_socket.h"
 #include "io/system_error.h"
 #include "runtime/bridge/socket_connection.h"
@@ -275,11 +276,12 @@ Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
     auto far = loopback_->accept();
     if (!far && far.error() == io::TcpListener::AcceptError::kExhausted) return failure(errno);
     if (!far || far->peer() != near->local()) continue;
+    const Id peer = stream->peer();
     bridges_.try_emplace(
         id, loop_, std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
         std::move(stream), [this, id, target](const auto&) { bridges_.erase(id); });
     bridge::limit_buffers(*near);
-    return to_socket(near->release());
+    return Socket(to_socket(near->release()).release(), peer);
   }
   return failure(ETIMEDOUT);
 }
@@ -340,6 +342,7 @@ Result<ListeningSocket, Error> Node::listen(std::uint16_t port) {
 Result<SocketPath, Error> Node::forward(std::string_view peer, std::uint16_t port,
                                         const ForwardOptions& options) {
   if (port == 0) return Fail(api::zero_port_error());
+  if (auto error = check_any_target(peer)) return Fail(*std::move(error));
   Result<SocketPath, Error> out = Fail(api::node_closed_error());
   const api::PeerPort to{std::string(peer), port};
   SocketTable::with(impl_.get(),

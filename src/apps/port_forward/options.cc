@@ -2,6 +2,7 @@
 
 #include "apps/allow_list.h"
 #include "apps/peer_name.h"
+#include "base/peer_spec.h"
 
 namespace ginnel::apps {
 namespace {
@@ -14,7 +15,7 @@ constexpr Nanoseconds kOpenTimeout = 10s;
 constexpr int kOpenRoundTrips = 8;
 
 Nanoseconds open_timeout(const Node& node, const std::string& peer) {
-  if (peer == kAnyResponder) return kOpenTimeout;
+  if (is_any_target(peer)) return kOpenTimeout;
   const auto path = node.diagnostics().path(peer).get();
   if (!path || !path->rtt) return kOpenTimeoutWithoutPath;
   return kOpenTimeout + kOpenRoundTrips * *path->rtt;
@@ -22,7 +23,7 @@ Nanoseconds open_timeout(const Node& node, const std::string& peer) {
 
 void report_failure(std::ostream& log, const api::PeerPort& to, Error error) {
   if (error.code == Errc::kNotServed)
-    error.hint = "on " + (to.peer == kAnyResponder ? "a server" : to.peer) + ": ginnel serve " +
+    error.hint = "on " + (is_any_target(to.peer) ? "a server" : to.peer) + ": ginnel serve " +
                  std::to_string(to.port);
   // For a TCP client, these are timeouts.
   if (error.code == Errc::kUnknownPeer || error.code == Errc::kUnreachable)

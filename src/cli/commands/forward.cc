@@ -6,6 +6,7 @@
 
 #include "api/daemon_client/daemon_client.h"
 #include "apps/port_forward/options.h"
+#include "base/peer_spec.h"
 #include "cli/allow_list.h"
 #include "cli/as_owner.h"
 #include "cli/command.h"
@@ -104,7 +105,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
   Outcome known = retry_if_unknown_peer(context, arguments, [&]() -> Outcome {
-    if (remote.host == kAnyResponder || state.node.diagnostics().path(remote.host).get()) return 0;
+    if (is_any_target(remote.host) || state.node.diagnostics().path(remote.host).get()) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: no peer named " + remote.host, "ginnel peers"});
   });
   if (!known) return known;
@@ -180,7 +181,7 @@ std::vector<Command> forward_commands() {
        .exits = {1, 3, 4, 5, 130},
        .run = run_forward,
        .notes = "The peer must expose the port with `ginnel serve` or a program's listen(). PEER "
-                "may be @any."},
+                "may be @any, or @any:KEY=VALUE for the nodes with an ACL tag."},
       {.name = "serve",
        .synopsis = "PORT",
        .summary = "Expose a local TCP port to peers",

@@ -174,7 +174,7 @@ void ApiRouter::resolve(const RoutedRequest& call) {
   const auto id = core.resolve(peer);
   doc::Resolved out{.id = id.value_or(Id())};
   if (!id) out.error = doc::CallError{id.error()};
-  if (peer != node::kAnyAlias && !core.is_unresolvable(peer)) {
+  if (!is_any_target(peer) && !core.is_unresolvable(peer)) {
     if (!id) out.timeout = daemon_.config().network.resolve_timeout;
     out.wait_reason = wait_reason(core, io::now(), peer).value_or("");
   }

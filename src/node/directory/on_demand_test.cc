@@ -47,7 +47,7 @@ class OnDemand : public NodeTest {
   bool delivers(const Host& from, const std::string& peer, const Host& to, Nanoseconds limit = 2s) {
     to->messages.clear();
     const std::string channel = to->node->self().name;
-    if (peer == kAnyAlias) {
+    if (is_any_target(peer)) {
       from->node->messages().send_acked(wire_.now(), ++epoch_, peer, channel, bytes_of("x"), limit);
     } else {
       EXPECT_TRUE(from->node->messages().send(wire_.now(), peer, channel, bytes_of("x")));
@@ -95,6 +95,22 @@ TEST_F(OnDemand, FindsAPeerByNameIdAddressOrChannel) {
     run_for(1s);
     EXPECT_TRUE(bob->node->directory().find(caller->identity.id())->is_online());
   }
+}
+
+TEST_F(OnDemand, FindsAConsumerByTag) {
+  const Host stranger = add("stranger");
+  stranger->node->receiver().subscribe("web");
+  const InviteOptions options{.tags = {{"role", "web"}}};
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  const std::string token = hub_->node->admin().invite(wire_.now(), options).value();
+  identity.chain = join(token, identity, "web").value().chain;
+  const Host web = start(stranger->config, std::move(identity), next_endpoint(), 5);
+  web->node->receiver().subscribe("web");
+  const Host caller = add("caller");
+  ASSERT_FALSE(knows(caller, web));
+  for (int i = 0; i < 4; ++i) EXPECT_TRUE(delivers(caller, "@any:role=web", web));
+  EXPECT_FALSE(delivers(caller, "@any:role=db", web));
+  EXPECT_TRUE(stranger->messages.empty());
 }
 
 TEST_F(OnDemand, FirstContactCostsOneMoreRoundTrip) {

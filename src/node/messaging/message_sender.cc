@@ -157,12 +157,11 @@ bool MessageSender::try_route(Instant now, Record& record) {
   return true;
 }
 
-// Least outstanding calls, with round-robin among equals. A node that may be dead or is ejected is
-// chosen only if there is no other.
+// The outcome of each call is visible, so the node with the fewest outstanding ones is preferred.
 bool MessageSender::try_route_to_any(Instant now, Record& record) {
   const KcpStreamKey key = record.key();
   const auto coverage = subscriptions_.coverage(now, key);
-  auto candidates = subscriptions_.consumers(key);
+  auto candidates = subscriptions_.candidates(now, record.peer_text, key);
   if (candidates.empty() && coverage != ChannelDirectory::Coverage::kCurrent) return false;
   std::erase_if(candidates, [&](const auto& node) {
     if (node.has_clock_conflict && !record.rejection)
@@ -170,18 +169,22 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     return node.has_clock_conflict || record.rejected_by.contains(node.id);
   });
   if (candidates.empty()) {
-    if (!record.rejection) record.rejection = no_listener_error("any reachable node", key);
+    if (!record.rejection)
+      record.rejection =
+          no_listener_error("any reachable node" + with_tag_of(record.peer_text), key);
     back_off(now, record);
     return true;
   }
-  const auto is_not_ready = [&](const Id& id) {
-    return record.needs_ready_peer && id != self_.id && !(find(id) && find(id)->is_ready());
-  };
-  const Id best = subscriptions_.choose(key, candidates, is_not_ready, [&](const Id& id) {
-    const auto* flow = table_.find_flow(id, key);
-    return std::pair(outliers_.is_ejected(now, {id, key}),
-                     flow ? flow->queued.size() + flow->sent.size() : 0);
-  });
+  std::vector<Selector<Id>::Candidate> ranked;
+  for (const auto& node : candidates) {
+    auto& candidate = ranked.emplace_back(subscriptions_.assess(now, node));
+    const Session* session = find(node.id);
+    candidate.penalty =
+        record.needs_ready_peer && node.id != self_.id && !(session && session->is_ready());
+    if (const auto* flow = table_.find_flow(node.id, key))
+      candidate.load = flow->queued.size() + flow->sent.size();
+  }
+  const Id best = ranked[subscriptions_.selector().choose(now, key, ranked)].member;
   if (best != self_.id) opener_->ensure_session(now, best);
   enqueue(now, record, best);
   return true;

@@ -6,7 +6,6 @@
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
-#include "node/messaging/outlier_detector.h"
 #include "node/messaging/record_table.h"
 
 namespace ginnel::node {
@@ -58,6 +57,8 @@ class MessageSender : Component {
   std::size_t outstanding() const;
   // Ignores background traffic.
   bool has_records_for(const Id& peer) const;
+  // Considers only the calls of applications.
+  bool has_calls_to(const Id& peer);
 
   // --- Node events
 
@@ -72,6 +73,10 @@ class MessageSender : Component {
   enum class PeerLoss : std::uint8_t { kRestarted, kTimedOut, kSessionClosed };
   // Resets the KCP streams and fails the records that the peer may have received.
   void handle_peer_loss(Session& session, PeerLoss loss, const Error& reason);
+
+  // Ends the applications' calls to a peer whose process has died. Other records keep waiting for
+  // its restart.
+  void handle_peer_gone(const Session& session, const Error& reason);
 
   // Retries the waiting records, after a name resolves or buffer space is freed.
   void resume(Instant now);
@@ -146,7 +151,6 @@ class MessageSender : Component {
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
   std::map<Flow, SubscriberProgress> durable_flows_;
-  OutlierDetector outliers_;
   std::optional<Instant> check_at_;
   bool should_resume_ = false;
 };

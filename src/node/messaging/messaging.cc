@@ -7,6 +7,9 @@
 namespace ginnel::node {
 namespace {
 
+// How many ticks of PeerTimeout after the last data a waiting application is worth eager probes.
+constexpr std::uint8_t kEagerTicks = 60;
+
 // If either side rejects the other, handshakes and HELLOs keep arriving, but no data can pass.
 std::optional<Instant> last_useful_activity(const SessionTable& sessions, const Session& session) {
   if (sessions.is_signaling_only(session)) return std::nullopt;
@@ -77,6 +80,7 @@ void Messaging::end_session(Session& session, const Error& reason) {
 bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType type,
                               ConstBytes body) {
   if (!session.has_streams()) return type != wire::FrameType::kKcp;
+  if (type == wire::FrameType::kKcp) session.messages.eager_ticks = kEagerTicks;
   const auto handled = session.messages.channels->handle_kcp(now, type, body);
   if (!handled) {
     ++sessions_.losses_of(session).kcp_packets;
@@ -223,6 +227,7 @@ bool Messaging::awaits_peer(const Session& session) const {
 void Messaging::update_peer_timeout(Instant now, Session& session) {
   SessionMessages& state = session.messages;
   state.awaits_peer = awaits_peer(session);
+  if (state.has_unacknowledged()) state.eager_ticks = kEagerTicks;
   if (state.awaits_peer != state.peer_timeout.next_tick().has_value())
     state.peer_timeout.tick(now, last_useful_activity(sessions_, session), state.awaits_peer);
 }
@@ -233,14 +238,41 @@ void Messaging::check_peer_timeout(Instant now, Session& session) {
   PeerTimeout& timeout = session.messages.peer_timeout;
   if (now < *timeout.next_tick()) return;
   timeout.tick(now, last_useful_activity(sessions_, session), awaits_peer(session));
-  if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(session);
+  if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(now, session);
   const bool needs_probe = timeout.next_tick() && session.is_ready() &&
                            !session.messages.has_unacknowledged() &&
                            timeout.elapsed() + PeerTimeout::kTickInterval >= config_.retain / 6;
-  if (needs_probe) sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
+  if (needs_eager_probe(now, session) || needs_probe)
+    sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
 }
 
-void Messaging::handle_peer_timeout(Session& session) {
+// A client that only waits sends nothing, so no ICMP error would reveal that its server was killed.
+// Connections that have long been idle keep the cheaper pace, as do metered nodes.
+bool Messaging::needs_eager_probe(Instant now, Session& session) {
+  if (session.messages.eager_ticks == 0) return false;
+  --session.messages.eager_ticks;
+  return !config_.metered && session.is_ready() && session.uses_path(kSocket) &&
+         session.last_activity() < now - PeerTimeout::kTickInterval / 2 && has_callers(session);
+}
+
+bool Messaging::has_callers(const Session& session) {
+  return session.id && (streams_.has_open(*session.id) || sender_.has_calls_to(*session.id));
+}
+
+void Messaging::handle_peer_gone(Instant now, Session& session) {
+  const Peer* peer = directory_.find(*session.id);
+  const std::string name = peer ? peer->record.name : std::string("the peer");
+  const Error reason{Errc::kUnreachable,
+                     name + " is no longer running: its UDP port is closed",
+                     Remedy::kDiagnosePeer,
+                     {name}};
+  subscriptions_.selector().set_liveness(now, *session.id, Liveness::kGone);
+  streams_.fail_all(session, reason);
+  if (!session.messages.is_peer_stopping) streams_.fail_opens_to(*session.id, reason);
+  sender_.handle_peer_gone(session, reason);
+}
+
+void Messaging::handle_peer_timeout(Instant now, Session& session) {
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
   const std::string name = peer ? peer->record.name : std::string("the peer");
   const char* cause = sessions_.is_signaling_only(session)
@@ -248,6 +280,7 @@ void Messaging::handle_peer_timeout(Session& session) {
                           : " did not respond within network.retain";
   const Error reason{Errc::kUnreachable, name + cause, Remedy::kDiagnosePeer, {name}};
   session.messages.peer_timeout.stop();
+  if (session.id) subscriptions_.report_silence(now, *session.id, now);
   streams_.fail_all(session, reason);
   sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut, reason);
 }

@@ -78,6 +78,11 @@ class Messaging : Component {
   std::vector<Session*> sessions_with_channels() const;
   void handle_budget_freed(Session& session);
 
+  // Returns true if an application has an open stream or an unanswered call with the peer.
+  bool has_callers(const Session& session);
+  // Fails those, because the peer's process has died. See CrashDetector.
+  void handle_peer_gone(Instant now, Session& session);
+
   void update_peer_timeout(Instant now, Session& session);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
@@ -93,7 +98,8 @@ class Messaging : Component {
   void handle_ack(Instant now, const Id& from, wire::ControlType type, ConstBytes body);
   bool awaits_peer(const Session& session) const;
   void check_peer_timeout(Instant now, Session& session);
-  void handle_peer_timeout(Session& session);
+  bool needs_eager_probe(Instant now, Session& session);
+  void handle_peer_timeout(Instant now, Session& session);
 
   MemoryBudget budget_{kNodeBudgetBytes};
   MessageIds ids_;

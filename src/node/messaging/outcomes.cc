@@ -16,6 +16,11 @@ Error overloaded_error(const std::string& peer) {
           "send less, or add receivers"};
 }
 
+// The node's own services, such as the key-value store, have their own rules for failing over.
+bool is_application_call(const OutgoingRecord* record) {
+  return record->is_call() && !is_reserved_channel(record->channel);
+}
+
 }  // namespace
 
 Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
@@ -42,16 +47,17 @@ std::string MessageSender::destination_name(const Record& record) const {
 
 // Any deliberate answer shows that the listener works, even an application's error.
 void MessageSender::count_answer(Instant now, const Record& record) {
-  if (record.is_to_any()) outliers_.handle_answer(now, {record.peer, record.key()});
+  if (record.is_to_any()) subscriptions_.selector().handle_answer(now, record.key(), record.peer);
 }
 
 // Fails a record through the fault of its listener.
 void MessageSender::fail_listener(Instant now, Record& record, const Error& reason) {
-  const auto flow_to = [&](const auto& listener) { return Flow{listener.id, record.key()}; };
   // A durable message that has failed before is more likely at fault than its listener.
   if (record.is_to_any() && record.durable.deliveries == 0) {
-    outliers_.handle_failure(now, {record.peer, record.key()}, reason.code,
-                             subscriptions_.consumers(record.key()), flow_to);
+    subscriptions_.selector().handle_failure(
+        now, record.key(), record.peer, reason.code,
+        subscriptions_.candidates(now, record.peer_text, record.key()),
+        &ChannelDirectory::Listener::id);
   }
   fail(record, reason);
 }
@@ -222,6 +228,28 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
   }
 }
 
+bool MessageSender::has_calls_to(const Id& peer) {
+  return std::ranges::any_of(table_.of_peer(peer), is_application_call);
+}
+
+// The KCP streams are left as they are, since they may also hold messages. If the peer is alive
+// after all, it skips the withdrawn calls.
+void MessageSender::handle_peer_gone(const Session& session, const Error& reason) {
+  for (Record* record : table_.of_peer(*session.id)) {
+    if (!is_application_call(record)) continue;
+    if (record->state == State::kQueued) {
+      const bool awaits_restart = session.messages.is_peer_stopping && !record->is_transient();
+      if (record->is_to_any()) {
+        reroute(*record);
+        continue;
+      }
+      if (awaits_restart || record->unserved == WhenUnserved::kWait) continue;
+    }
+    withdraw(*record);
+    fail(*record, reason);
+  }
+}
+
 void MessageSender::handle_master_change() {
   for (const Id& peer : table_.peers()) {
     for (Record* record : table_.of_peer(peer)) {
@@ -282,10 +310,15 @@ void MessageSender::handle_timer(Instant now, Record& record) {
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
   record.needs_ready_peer = record.state == State::kQueued;
+  if (const Session* session = find(record.peer);
+      record.needs_ready_peer && !(session && session->is_ready()))
+    subscriptions_.report_silence(now, record.peer, record.started_at);
   reroute(record);
 }
 
 void MessageSender::time_out(Instant now, Record& record) {
+  if (record.state == State::kSent || record.state == State::kQueued)
+    subscriptions_.report_silence(now, record.peer, record.started_at);
   if (record.state == State::kSent) return fail_listener(now, record, timeout_error(record));
   fail(record, timeout_error(record));
 }

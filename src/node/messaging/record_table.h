@@ -5,12 +5,10 @@
 // IDs increase, so they also give the order within each queue. Only the head of a queue is retried,
 // so a long backlog costs no time.
 #pragma once
+#include "base/peer_spec.h"
 #include "node/messaging/message_receiver.h"
 
 namespace ginnel::node {
-
-// The peer name that selects any one responder or subscriber.
-inline constexpr std::string_view kAnyAlias = "@any";
 
 enum class WhenUnserved : std::uint8_t { kFail, kWait };
 
@@ -33,7 +31,7 @@ struct Outgoing {
 
   static Outgoing reply(const IncomingRecord& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
-  bool is_to_any() const { return is_call() && peer_text == kAnyAlias; }
+  bool is_to_any() const { return is_call() && is_any_target(peer_text); }
   bool is_to_subscribers() const { return kind == Kind::kPublished && peer_text.empty(); }
   // See wire::RecordHeader.
   bool is_transient() const {

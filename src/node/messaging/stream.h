@@ -67,6 +67,7 @@ auto entries_for_peer(const std::map<StreamId, Entry>& entries, const Id& peer) 
 struct ListenerSearch {
   std::set<Id> avoided;  // by the caller; chosen only if there is no other
   std::optional<Id> choice{};
+  Instant chosen_at{};
   Instant review_at{};
   std::map<Id, int> timeouts{};
   std::set<Id> rejected_by{};

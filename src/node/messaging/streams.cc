@@ -75,7 +75,7 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
         call, Fail(Error{Errc::kWouldBlock, "too many streams" + target + " are being opened",
                          "wait for some to complete"})});
   }
-  const bool is_any = peer == kAnyAlias;
+  const bool is_any = is_any_target(peer);
   const Nanoseconds grace = is_any ? kStreamListenerGrace : config_.resolve_timeout;
   PendingOpen pending{
       std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
@@ -101,37 +101,40 @@ void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
   search.review_at = Instant();
 }
 
-// Fewest open streams, with round-robin among equals. A node that may be dead comes last.
-std::optional<Id> Streams::best_listener(const PendingOpen& pending) {
+// Round robin. The number of open streams would favor a server that accepts each and closes it at
+// once, which looks the same as one that is fast.
+std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending) {
   const ListenerSearch& search = *pending.search;
   const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
-  auto candidates = subscriptions_.listeners(key);
+  auto candidates = subscriptions_.candidates(now, pending.peer_text, key);
   std::erase_if(candidates, [&](const auto& node) {
     return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
   });
   if (candidates.empty()) return std::nullopt;
-  const auto penalty = [&](const Id& id) {
-    return std::pair(search.timeouts.contains(id) ? search.timeouts.at(id) : 0,
-                     search.avoided.contains(id));
-  };
-  return subscriptions_.choose(key, candidates, penalty, [&](const Id& id) {
-    return std::ranges::count_if(entries_for_peer(streams_, id), [&](const auto& entry) {
-      return entry.second.channel == pending.channel && entry.second.is_open();
-    });
-  });
+  std::vector<Selector<Id>::Candidate> ranked;
+  for (const auto& node : candidates) {
+    const int timeouts = search.timeouts.contains(node.id) ? search.timeouts.at(node.id) : 0;
+    ranked.emplace_back(subscriptions_.assess(now, node)).penalty =
+        2 * timeouts + (search.avoided.contains(node.id) ? 1 : 0);
+  }
+  return ranked[subscriptions_.selector().choose(now, key, ranked)].member;
 }
 
 // Chooses a listener, or replaces one that has not responded. Returns an error to give up.
 std::optional<Error> Streams::review_listener(Instant now, PendingOpen& pending) {
   ListenerSearch& search = *pending.search;
   (void)subscriptions_.coverage(now, {KcpStreamKind::kStream, pending.channel});
-  if (search.choice) ++search.timeouts[*search.choice];
-  if (const auto best = best_listener(pending); best && best != search.choice) {
+  if (search.choice) {
+    ++search.timeouts[*search.choice];
+    subscriptions_.report_silence(now, *search.choice, search.chosen_at);
+  }
+  if (const auto best = best_listener(now, pending); best && best != search.choice) {
     if (pending.id) {
       send_reset(*pending.id, pending.channel, Code::kApplication);
       retire(*std::exchange(pending.id, std::nullopt));
     }
     search.choice = best;
+    search.chosen_at = now;
   }
   if (search.choice) {
     search.review_at = now + kStreamAttemptTimeout * (1 + search.timeouts[*search.choice]);
@@ -148,7 +151,9 @@ Error Streams::no_stream_listener_error(Instant now, const PendingOpen& pending)
   if (pending.search->rejection) return *pending.search->rejection;
   const auto known = subscriptions_.known_listeners(now, {KcpStreamKind::kStream, pending.channel});
   if (!known) return known.error();
-  return {Errc::kNotServed, "no other reachable node accepts streams on channel " + pending.channel,
+  return {Errc::kNotServed,
+          "no other reachable node" + with_tag_of(pending.peer_text) +
+              " accepts streams on channel " + pending.channel,
           ""};
 }
 
@@ -158,7 +163,8 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   const auto peer =
       names_->resolve(pending.search ? pending.search->choice->text() : pending.peer_text);
   if (!peer) {
-    if (names_->is_unresolvable(pending.peer_text) || pending.resolve_deadline <= now)
+    if ((!pending.search && names_->is_unresolvable(pending.peer_text)) ||
+        pending.resolve_deadline <= now)
       return peer.error();
     return std::nullopt;
   }
@@ -223,6 +229,8 @@ void Streams::handle_timeout(Instant now) {
       continue;
     }
     if (pending.id) send_reset(*pending.id, pending.channel, Code::kApplication);
+    if (pending.search)
+      subscriptions_.report_silence(now, *pending.search->choice, pending.search->chosen_at);
     const Peer* chosen = pending.search ? directory_.find(*pending.search->choice) : nullptr;
     const std::string name = chosen ? chosen->record.name : pending.peer_text;
     complete_open(
@@ -595,6 +603,15 @@ void Streams::fail_all(const Session& session, const Error& reason) {
       retire(id);
     }
   }
+}
+
+void Streams::fail_opens_to(const Id& peer, const Error& reason) {
+  std::vector<std::uint64_t> calls;
+  for (const auto& [call, pending] : pending_opens_) {
+    if (!pending.search && names_->resolve(pending.peer_text).value_or(Id()) == peer)
+      calls.push_back(call);
+  }
+  for (const std::uint64_t call : calls) complete_open(call, Fail(reason));
 }
 
 }  // namespace ginnel::node

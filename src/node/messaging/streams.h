@@ -68,6 +68,8 @@ class Streams : Component {
   // Fails the streams of a peer that restarted or timed out. Pending opens are retried until their
   // deadline.
   void fail_all(const Session& session, const Error& reason);
+  // Ends the opens that wait for a peer whose process has died. Call it after fail_all().
+  void fail_opens_to(const Id& peer, const Error& reason);
   // Resets the streams that a changed ACL denies.
   void enforce_acl();
   void handle_timeout(Instant now);
@@ -78,7 +80,7 @@ class Streams : Component {
   void complete_open(std::uint64_t call, Result<StreamId, Error> result);
   std::optional<Error> try_open(Instant now, PendingOpen& pending);
   std::optional<Error> review_listener(Instant now, PendingOpen& pending);
-  std::optional<Id> best_listener(const PendingOpen& pending);
+  std::optional<Id> best_listener(Instant now, const PendingOpen& pending);
   Error no_stream_listener_error(Instant now, const PendingOpen& pending) const;
   void fail_attempt(std::uint64_t call, const Error& reason);
   PendingOpens::iterator find_pending_open(const StreamId& id);

@@ -2,6 +2,8 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/peer_spec.h"
+#include "base/route_rule.h"
 #include "proto/wire/proxy_stream.h"
 
 namespace ginnel::node {
@@ -12,6 +14,11 @@ bool is_advertised(const KcpStreamKey& key) {
 }
 
 }  // namespace
+
+std::string with_tag_of(std::string_view target) {
+  const std::string_view tag = tag_of_any_target(target);
+  return tag.empty() ? "" : " with tag " + std::string(tag);
+}
 
 Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 bytes", ""}; }
 
@@ -67,6 +74,39 @@ std::vector<ChannelDirectory::Listener> Subscriptions::lookup(
   });
   if (contains(listed)) out.push_back({self_.id});
   return out;
+}
+
+// The watch of the channel supplies the certificates of its listeners, so tags need no lookup.
+std::vector<ChannelDirectory::Listener> Subscriptions::candidates(Instant now,
+                                                                  std::string_view target,
+                                                                  const KcpStreamKey& key) const {
+  auto out = consumers(key);
+  std::erase_if(out, [&](const ChannelDirectory::Listener& node) {
+    if (liveness(now, node.id) == Liveness::kGone) return true;
+    if (target == kAnyAlias) return false;
+    const Peer* peer = directory_.find(node.id);
+    const PeerRecord* record = node.id == self_.id ? &self_ : peer ? &peer->record : nullptr;
+    return !record || !has_tag(record->tags, tag_of_any_target(target));
+  });
+  return out;
+}
+
+Liveness Subscriptions::liveness(Instant now, const Id& node) const {
+  const Session* session = find(node);
+  if (!session) return selector_.liveness(now, node, std::nullopt);
+  return std::max(selector_.liveness(now, node, session->last_activity()),
+                  session->messages.is_peer_unresponsive() ? Liveness::kSilent : Liveness::kAlive);
+}
+
+Selector<Id>::Candidate Subscriptions::assess(Instant now,
+                                              const ChannelDirectory::Listener& node) const {
+  return {.member = node.id, .liveness = liveness(now, node.id), .is_suspect = node.is_suspect};
+}
+
+void Subscriptions::report_silence(Instant now, const Id& node, Instant since) {
+  const Session* session = find(node);
+  if (node == self_.id || (session && session->last_activity() > since)) return;
+  if (liveness(now, node) != Liveness::kGone) selector_.set_liveness(now, node, Liveness::kSilent);
 }
 
 void Subscriptions::advertise(Instant now) {

@@ -4,6 +4,7 @@
 
 #include "node/core/component.h"
 #include "node/messaging/pattern_map.h"
+#include "node/messaging/selector.h"
 #include "proto/wire/channel_set.h"
 
 namespace ginnel::node {
@@ -36,21 +37,17 @@ class Subscriptions : Component {
   ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
     return channels_->coverage(now, kcp_stream);
   }
-  // Chooses one of `candidates` for kAnyAlias, by the lowest `penalty`, then by liveness, then by
-  // the lowest `load`. Equals take turns.
-  Id choose(const KcpStreamKey& key, const std::vector<ChannelDirectory::Listener>& candidates,
-            const auto& penalty, const auto& load) {
-    auto& turns = last_turns_[key.is_stream() ? 1 : 0];
-    if (turns.size() > directory_.peers().size() + 1) turns.clear();
-    const auto rank = [&](const ChannelDirectory::Listener& node) {
-      const Session* session = find(node.id);
-      return std::tuple(penalty(node.id), session && session->messages.is_peer_unresponsive(),
-                        node.is_suspect, load(node.id), turns[node.id]);
-    };
-    const Id best = std::ranges::min_element(candidates, {}, rank)->id;
-    turns[best] = ++turn_;
-    return best;
-  }
+
+  // --- @any
+
+  // Returns the consumers that have the tag of `target`, if it has one, and are not gone.
+  std::vector<ChannelDirectory::Listener> candidates(Instant now, std::string_view target,
+                                                     const KcpStreamKey& key) const;
+  // Returns what is known about the node's health. The caller adds what concerns its own call.
+  Selector<Id>::Candidate assess(Instant now, const ChannelDirectory::Listener& node) const;
+  Selector<Id>& selector() { return selector_; }
+  // Makes calls of all kinds avoid a node that has not responded, unless it has sent anything else.
+  void report_silence(Instant now, const Id& node, Instant since);
 
   // Advertises changed subscriptions, at a limited rate.
   void advertise(Instant now);
@@ -60,16 +57,19 @@ class Subscriptions : Component {
   std::vector<ChannelDirectory::Listener> lookup(const KcpStreamKey& listed,
                                                  const KcpStreamKey& kcp_stream) const;
 
+  Liveness liveness(Instant now, const Id& node) const;
+
   Service<AdmissionPolicy> admission_;
   Service<ChannelAcl> acl_;
   Service<ChannelDirectory> channels_;
   bool has_changed_ = false;  // since the last advertisement
   std::optional<Instant> quiet_until_;
   PatternMap<std::uint32_t> counts_;
-  std::array<std::map<Id, std::uint64_t>, 2> last_turns_;  // for calls and for streams
-  std::uint64_t turn_ = 0;
+  Selector<Id> selector_;
 };
 
+// Returns " with tag KEY=VALUE", or an empty string if the target has no tag.
+std::string with_tag_of(std::string_view target);
 Error bad_channel_error();
 Error clock_conflict_error(const Id& listener);
 Error unknown_listeners_error(const std::string& channel);

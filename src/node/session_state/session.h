@@ -43,6 +43,7 @@ struct SessionMessages {
   std::optional<Instant> first_early_frame;  // sent while waiting for the peer's HELLO
   bool awaits_peer = false;                  // records or streams depend on the peer
   bool is_peer_stopping = false;             // it has sent GOAWAY
+  std::uint8_t eager_ticks = 0;              // see Messaging::needs_eager_probe()
 
   bool peer_accepts_requests() const { return !is_peer_stopping; }
   bool has_unacknowledged() const { return channels && channels->outstanding_messages() > 0; }

@@ -99,7 +99,8 @@ Result<void, Error> Engine::open_main_socket() {
   }
   io::UdpOptions options{.bind = bind,
                          .receive_buffer_bytes = startup_state_.receive_buffer_bytes,
-                         .egress = &egress_};
+                         .egress = &egress_,
+                         .icmp_errors = true};
   if (forwarding_threads_) {
     options.queues = config().tun.queues.value_or(default_queues_);
   }
@@ -149,7 +150,13 @@ Result<void, Error> Engine::watch_sockets() {
   outbox_.emplace(*main_, probe_.get(), tcp(), punched_.get());
   // If there are forwarding threads, they read the main socket, and this thread only writes to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
-    if (ready.read) receive(*main_, kSocket);
+    // A queued error sets both flags, even if neither is of interest.
+    if (ready.read && ready.write) {
+      main_->read_errors([this](const Endpoint& to, ConstBytes quote) {
+        node_->handle_port_unreachable(io::now(), to, quote);
+      });
+    }
+    if (ready.read && !forwarding_threads_) receive(*main_, kSocket);
   });
   if (!watched) return watched;
   return loop_->watch(probe_->fd(), {.read = true},

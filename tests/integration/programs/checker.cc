@@ -142,7 +142,7 @@ class Sender {
 
  private:
   struct PendingSend {
-    ginnel::Future<std::vector<ginnel::Failed>> done;
+    ginnel::Future<ginnel::AckResult> done;
     Clock::time_point sent_at;
   };
 

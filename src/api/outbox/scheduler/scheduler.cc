@@ -1,11 +1,11 @@
 #include "api/outbox/scheduler/scheduler.h"
 
 #include "base/assert.h"
+#include "base/peer_spec.h"
 
 namespace ginnel::outbox {
 namespace {
 
-constexpr std::string_view kAnySubscriber = "@any";
 // A larger step of the wall clock is saved, so that the next run does not count it as downtime.
 constexpr Age kClockStepMax = 10s;
 // Caps a wait so that adding it to the clock cannot overflow.
@@ -141,7 +141,7 @@ std::optional<Instant> Scheduler::next_timeout() const {
 // --- Sending
 
 Scheduler::Destinations::iterator Scheduler::find_or_add(const Destination& to) {
-  return destinations_.try_emplace(to, to.peer != kAnySubscriber).first;
+  return destinations_.try_emplace(to, !is_any_target(to.peer)).first;
 }
 
 void Scheduler::schedule(Destinations::iterator destination) {
