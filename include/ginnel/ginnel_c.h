@@ -690,10 +690,8 @@ GINNEL_EXPORT ginnel_future* ginnel_dial(ginnel_node* node, const char* peer, ui
 /** Options for ginnel_forward. */
 typedef struct ginnel_forward_options {
   size_t size;        /**< Size of this struct. */
-  int64_t timeout_ms; /**< For dialing each connection. 0 selects 10 s. */
+  int64_t timeout_ms; /**< For dialing each connection. Default: 10 s. */
 } ginnel_forward_options;
-/** Initializer for a ginnel_forward_options that selects all defaults. */
-#define GINNEL_FORWARD_OPTIONS_INIT {sizeof(ginnel_forward_options), 0}
 /** Dials `peer` for each connection to the Unix socket `path`, until the result is unsubscribed.
  * `options` may be NULL. */
 GINNEL_EXPORT ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer,

@@ -7,7 +7,7 @@ import socket
 from typing import Any, NamedTuple, Protocol, Union
 
 from . import _native
-from ._call import c_string, collect, create_handle, decode, from_string_array, milliseconds
+from ._call import c_string, collect, create_handle, decode, from_string_array, milliseconds, new_struct
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
@@ -89,7 +89,7 @@ def listen(node: NodeHandle, port: int) -> ListeningSocket:
 
 def forward(node: NodeHandle, peer: str, port: int, timeout: float | None) -> SocketPath:
     path = c.create_string_buffer(_native.SOCKET_PATH_SIZE)
-    options = _native.ForwardOptions(c.sizeof(_native.ForwardOptions), milliseconds(timeout) or 1)
+    options = new_struct(_native.ForwardOptions, timeout_ms=milliseconds(timeout) or 1)
     handle = create_handle(lib.ginnel_forward, node._checked_handle(), c_string(peer), checked_port(port), options, path)
     return SocketPath(node, handle, path.value)
 

@@ -40,14 +40,9 @@ ginnel_subscription* ginnel_forward(ginnel_node* node, const char* peer, uint16_
                                     const ginnel_forward_options* options,
                                     char path[GINNEL_SOCKET_PATH_SIZE], ginnel_error* error) {
   ginnel_subscription* out = nullptr;
-  ginnel_forward_options given = GINNEL_FORWARD_OPTIONS_INIT;
-  constexpr std::size_t kSizeMin = offsetof(ginnel_forward_options, timeout_ms) + sizeof(int64_t);
-  const bool is_valid = !options || copy_versioned_struct(options, kSizeMin, given);
-  ginnel::ForwardOptions converted;
-  if (given.timeout_ms != 0) converted.timeout = to_timeout(given.timeout_ms);
   call(
-      node && peer && path && is_valid, error,
-      [&] { return node->node.forward(peer, port, converted); },
+      node && peer && path, error,
+      [&] { return node->node.forward(peer, port, with_timeout<ginnel::ForwardOptions>(options)); },
       [&](ginnel::SocketPath forwarded) { out = keep_path(forwarded, path); });
   return out;
 }
