@@ -38,7 +38,7 @@ static int send_line(struct chat_state* chat_state) {
   if (!fgets(line, sizeof line, stdin)) return 0;
   ++chat_state->pending;
   sent = ginnel_send_acked(chat_state->node, chat_state->peers, chat_state->peer_count, "chat",
-                           line, strcspn(line, "\n"), 10000);
+                           line, strcspn(line, "\n"), 10000, NULL);
   ginnel_future_then(sent, on_acked, chat_state);
   ginnel_future_free(sent);
   return 1;

@@ -21,7 +21,7 @@ static void handle_request(void* user, const ginnel_message* message, ginnel_req
   char offset[32];
   snprintf(offset, sizeof offset, "%.*s", (int)message->data_size, (const char*)message->data);
   fseek(file, atol(offset), SEEK_SET);
-  ginnel_reply(request, chunk, fread(chunk, 1, sizeof chunk, file), NULL);
+  ginnel_reply(request, chunk, fread(chunk, 1, sizeof chunk, file), NULL, NULL);
   ginnel_request_free(request);
 }
 
@@ -41,7 +41,7 @@ static long fetch_chunk(ginnel_node* node, const char* peer, FILE* file) {
   char offset[32];
   const int size = snprintf(offset, sizeof offset, "%ld", ftell(file));
   ginnel_future* call =
-      ginnel_send_request(node, peer, "file", offset, (size_t)size, kTimeoutMs, 0);
+      ginnel_send_request(node, peer, "file", offset, (size_t)size, kTimeoutMs, NULL);
   const ginnel_result* result = ginnel_future_wait(call, -1);
   const ginnel_message* chunk = result->reply;
   long count = -1;

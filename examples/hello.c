@@ -43,7 +43,8 @@ static int greet(ginnel_node* node, const char* name, const char* peer, int64_t 
   const int size = snprintf(text, sizeof text, "hello from %s", name);
   while (code != GINNEL_OK && now_ms() < deadline) {
     code = ginnel_await(
-        ginnel_send_acked(node, &peer, 1, "hello", text, (size_t)size, deadline - now_ms()), error);
+        ginnel_send_acked(node, &peer, 1, "hello", text, (size_t)size, deadline - now_ms(), NULL),
+        error);
     if (code != GINNEL_OK) ginnel_poll(node, kStepMs, NULL);
   }
   return code;

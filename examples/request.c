@@ -31,7 +31,7 @@ static void handle_request(void* user, const ginnel_message* message, ginnel_req
     ginnel_fail(request, 1, "expected integers", NULL);
   } else {
     snprintf(text, sizeof text, "%ld", sum);
-    ginnel_reply(request, text, strlen(text), NULL);
+    ginnel_reply(request, text, strlen(text), NULL, NULL);
   }
   ginnel_request_free(request);
 }
@@ -68,7 +68,7 @@ static int request_sum(ginnel_node* node, const char* peer, char** numbers, int 
     const size_t used = strlen(text);
     snprintf(text + used, sizeof text - used, i ? " %s" : "%s", numbers[i]);
   }
-  call = ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, 0);
+  call = ginnel_send_request(node, peer, "sum", text, strlen(text), kTimeoutMs, NULL);
   ginnel_future_then(call, on_reply, &pending_call);
   ginnel_future_free(call);
   ginnel_run(node); /* until the callback calls ginnel_stop() */

@@ -28,7 +28,8 @@ int serve(ginnel::Node& node) {
 }
 
 int request_sum(ginnel::Node& node, const std::string& peer, const std::string& numbers) {
-  const auto reply = node.request(peer, "sum", numbers, 20s, ginnel::IfUnserved::kWait).get();
+  const auto reply =
+      node.request(peer, "sum", numbers, 20s, {.if_unserved = ginnel::IfUnserved::kWait}).get();
   if (!reply) {
     std::cerr << "request: " << reply.error().text << "\n  " << reply.error().hint << "\n";
     return 1;

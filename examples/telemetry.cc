@@ -15,7 +15,7 @@ int main(int argc, char** argv) try {
   auto node = ginnel::Node::join({.token = ginnel::token_from_env(), .name = argv[1]}).value();
   auto outbox = node.open_outbox({.on_expired = report}).value();
   for (std::string line; std::getline(std::cin, line);) {
-    outbox.send("collector", "tele.temperature", line, kTtl).get().value();
+    outbox.send("collector", "tele.temperature", line, {.ttl = kTtl}).get().value();
     std::cout << "stored " + line << std::endl;
   }
   outbox.flush(kTtl).value();

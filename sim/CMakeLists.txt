@@ -31,8 +31,8 @@ add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
 add_library(ginnel::sim ALIAS ginnel_sim)
 ginnel_bundle(ginnel_sim ginnel_sim_nodes ginnel_api)
 set_target_properties(ginnel_sim PROPERTIES EXPORT_NAME sim)
-ginnel_test(sim_library_test SOURCES library/messaging_test.cc library/slow_link_test.cc
-  library/streams_test.cc DEPS ginnel::sim)
+ginnel_test(sim_library_test SOURCES library/headers_test.cc library/messaging_test.cc
+  library/slow_link_test.cc library/streams_test.cc DEPS ginnel::sim)
 
 if(NOT GINNEL_BUILD_TESTS AND NOT GINNEL_BUILD_BENCHMARKS)
   return()

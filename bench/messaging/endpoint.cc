@@ -97,9 +97,11 @@ class Ginnel final : public System {
     }
   }
   void send(std::string_view data) override {
-    node_.send(first_server_, mode_, data, kTimeout).value();
+    node_.send(first_server_, mode_, data, {.timeout = kTimeout}).value();
   }
-  void publish(std::string_view data) override { node_.publish(mode_, data, kTimeout).value(); }
+  void publish(std::string_view data) override {
+    node_.publish(mode_, data, {.timeout = kTimeout}).value();
+  }
   void send_durable(std::string_view data) override {
     commits_.push_back(outbox_->send(first_server_, mode_, data));
     if (commits_.size() == kDurablePipeline) wait_for_commit();

@@ -21,6 +21,7 @@
 /// - diagnostics.h: peers, hubs, paths and their subscriptions
 /// - gossip.h: members, member tags and queries
 /// - message.h: messages and requests
+/// - headers.h: the headers of a message
 /// - outbox.h: durable send
 /// - stream.h: bidirectional byte streams
 /// - socket.h: ordinary sockets, for existing servers and clients
@@ -37,6 +38,7 @@
 #include <ginnel/diagnostics.h>
 #include <ginnel/error.h>
 #include <ginnel/gossip.h>
+#include <ginnel/headers.h>
 #include <ginnel/id.h>
 #include <ginnel/inbox.h>
 #include <ginnel/kv.h>

@@ -8,7 +8,7 @@
  *   options.name = "alice";
  *   ginnel_node *node = ginnel_await_node(ginnel_join(&options), &error);
  *   ginnel_subscription *chat = ginnel_on_message(node, "chat", print_message, NULL, &error);
- *   ginnel_send(node, "bob", "chat", "hello", 5, &error);
+ *   ginnel_send(node, "bob", "chat", "hello", 5, NULL, &error);
  *   ginnel_run(node);
  * @endcode
  *
@@ -352,20 +352,34 @@ GINNEL_EXPORT ginnel_future* ginnel_admin_add_key(ginnel_node* node, const char*
 /** @name Sending
  * @{ */
 
-/** Sends a message reliably, in order per (peer, channel). `peer` is a name or an Id string. Never
- * blocks: returns GINNEL_E_WOULD_BLOCK if the send window is full, and ginnel_on_writable signals
- * when to retry. */
+/** Returns the value of the header with exactly this name, or NULL.
+ *
+ * A list of headers is name, value, ..., NULL. In options, the list itself may be NULL, and a
+ * repeated name keeps its last value. A received list is never NULL, and is sorted by name. See
+ * headers.h for the limits, and for receivers of release 0.3. */
+GINNEL_EXPORT const char* ginnel_header(const char* const* headers, const char* name);
+
+/** Options for ginnel_send() and ginnel_publish(). */
+typedef struct ginnel_send_options {
+  size_t size; /**< Size of this struct. */
+  /** How long to wait for space in the send window before failing with GINNEL_E_TIMEOUT. With 0,
+   * the call fails with GINNEL_E_WOULD_BLOCK, and ginnel_on_writable signals when to retry. */
+  int64_t timeout_ms;
+  const char* const* headers; /**< See ginnel_header(). */
+} ginnel_send_options;
+/** Initializer for a ginnel_send_options that selects all defaults. */
+#define GINNEL_SEND_OPTIONS_INIT {sizeof(ginnel_send_options), 0, NULL}
+/** Sends a message reliably, in order per (peer, channel). `peer` is a name or an Id string.
+ * `options` may be NULL, in which case the call never blocks. */
 GINNEL_EXPORT int ginnel_send(ginnel_node* node, const char* peer, const char* channel,
-                              const void* data, size_t size, ginnel_error* error);
-/** Like ginnel_send, but waits up to `timeout_ms` for space, then fails with GINNEL_E_TIMEOUT. */
-GINNEL_EXPORT int ginnel_send_wait(ginnel_node* node, const char* peer, const char* channel,
-                                   const void* data, size_t size, int64_t timeout_ms,
-                                   ginnel_error* error);
-/** Like ginnel_send_wait, or ginnel_send if the timeout is 0, to all current subscribers.
- * ginnel_on_undelivered and ginnel_flush report GINNEL_E_NO_SUBSCRIBER if there are none, and
- * GINNEL_E_HUB_UNREACHABLE if the node cannot learn them within network.retain. */
+                              const void* data, size_t size, const ginnel_send_options* options,
+                              ginnel_error* error);
+/** Like ginnel_send, to all current subscribers. ginnel_on_undelivered and ginnel_flush report
+ * GINNEL_E_NO_SUBSCRIBER if there are none, and GINNEL_E_HUB_UNREACHABLE if the node cannot learn
+ * them within network.retain. */
 GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const void* data,
-                                 size_t size, int64_t timeout_ms, ginnel_error* error);
+                                 size_t size, const ginnel_send_options* options,
+                                 ginnel_error* error);
 /** Waits until the receiving applications have handled everything queued so far. Fails with
  * GINNEL_E_TIMEOUT, or the error of a message that has failed since the previous flush. */
 GINNEL_EXPORT ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms);
@@ -383,12 +397,20 @@ typedef struct ginnel_failed {
   const char* peer;          /**< As given by the caller. */
   const ginnel_error* error; /**< Cause of the failure. */
 } ginnel_failed;
+/** Options for ginnel_send_acked(). */
+typedef struct ginnel_send_acked_options {
+  size_t size;                /**< Size of this struct. */
+  const char* const* headers; /**< See ginnel_header(). */
+} ginnel_send_acked_options;
+/** Initializer for a ginnel_send_acked_options that selects all defaults. */
+#define GINNEL_SEND_ACKED_OPTIONS_INIT {sizeof(ginnel_send_acked_options), NULL}
 /** Sends a message to one or more peers with application-level acknowledgment. The result's
  * `items` are the failures, of type ginnel_failed, and its error is the first one's. The peer
- * GINNEL_ANY selects one subscriber, which the result's `reached` names. */
+ * GINNEL_ANY selects one subscriber, which the result's `reached` names. `options` may be NULL. */
 GINNEL_EXPORT ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers,
                                                size_t peer_count, const char* channel,
-                                               const void* data, size_t size, int64_t timeout_ms);
+                                               const void* data, size_t size, int64_t timeout_ms,
+                                               const ginnel_send_acked_options* options);
 
 /** @} */
 /** @name Receiving
@@ -404,6 +426,7 @@ typedef struct ginnel_message {
   size_t data_size;      /**< Size of `data` in bytes. */
   const char* id;        /**< The same in every redelivery of a durable message; otherwise empty. */
   uint32_t delivery_count; /**< Deliveries of a durable message to a handler, including this one. */
+  const char* const* headers; /**< See ginnel_header(). */
 } ginnel_message;
 /** Handler for ginnel_on_message(). */
 typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
@@ -454,6 +477,8 @@ typedef struct ginnel_batch {
   const char* channel;     /**< Channel name. */
   const char* id;          /**< See ginnel_message.id. */
   uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
+  /** The headers of each message; see ginnel_header(). NULL if none has any. */
+  const char* const* const* headers;
 } ginnel_batch;
 /** Signals the first arrival, and then the first one after each take that returned NULL.
  * Return nonzero to be called again after other pending callbacks. */
@@ -502,13 +527,14 @@ typedef enum ginnel_outcome {
 } ginnel_outcome;
 /** A message whose delivery was not confirmed. */
 typedef struct ginnel_undelivered {
-  size_t size;               /**< Size of this struct. */
-  int outcome;               /**< A ginnel_outcome. */
-  const char* peer;          /**< As given by the sender, or the Id. */
-  const char* channel;       /**< Channel name. */
-  const void* data;          /**< Payload. */
-  size_t data_size;          /**< Size of `data` in bytes. */
-  const ginnel_error* error; /**< Cause of the failure. */
+  size_t size;                /**< Size of this struct. */
+  int outcome;                /**< A ginnel_outcome. */
+  const char* peer;           /**< As given by the sender, or the Id. */
+  const char* channel;        /**< Channel name. */
+  const void* data;           /**< Payload. */
+  size_t data_size;           /**< Size of `data` in bytes. */
+  const ginnel_error* error;  /**< Cause of the failure. */
+  const char* const* headers; /**< See ginnel_header(). */
 } ginnel_undelivered;
 /** Handler for ginnel_on_undelivered(). */
 typedef void (*ginnel_undelivered_fn)(void* user, const ginnel_undelivered* message);
@@ -537,13 +563,21 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
 /** Peer name that addresses one live node that serves the channel or port, balancing the load.
  * "@any:KEY=VALUE" considers only the nodes with this ACL tag. */
 #define GINNEL_ANY "@any"
-/** Request flag: wait for a responder instead of failing with GINNEL_E_NOT_SERVED. */
-#define GINNEL_WAIT_FOR_RESPONDER 1
 
-/** Sends a request. The result has its `reply`. */
+/** Options for ginnel_send_request(). */
+typedef struct ginnel_request_options {
+  size_t size;                /**< Size of this struct. */
+  int wait_for_responder;     /**< If nonzero, waits instead of failing with GINNEL_E_NOT_SERVED. */
+  const char* const* headers; /**< See ginnel_header(). */
+} ginnel_request_options;
+/** Initializer for a ginnel_request_options that selects all defaults. */
+#define GINNEL_REQUEST_OPTIONS_INIT {sizeof(ginnel_request_options), 0, NULL}
+/** Sends a request. The result has its `reply`. `options` may be NULL. Canceling the future reaches
+ * the handler; see ginnel_request_is_canceled(). */
 GINNEL_EXPORT ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer,
                                                  const char* channel, const void* data, size_t size,
-                                                 int64_t timeout_ms, int flags);
+                                                 int64_t timeout_ms,
+                                                 const ginnel_request_options* options);
 
 /** The handler owns `request`. It may reply to it and free it at any time, from any thread. */
 typedef void (*ginnel_request_fn)(void* user, const ginnel_message* message,
@@ -554,10 +588,17 @@ typedef void (*ginnel_request_fn)(void* user, const ginnel_message* message,
 GINNEL_EXPORT ginnel_subscription* ginnel_on_request(ginnel_node* node, const char* channel,
                                                      ginnel_request_fn handler, void* user,
                                                      ginnel_error* error);
-/** Replies to a request. After GINNEL_E_WOULD_BLOCK or GINNEL_E_TOO_LARGE the request is still
- * pending. */
+/** Options for ginnel_reply(). */
+typedef struct ginnel_reply_options {
+  size_t size;                /**< Size of this struct. */
+  const char* const* headers; /**< See ginnel_header(). */
+} ginnel_reply_options;
+/** Initializer for a ginnel_reply_options that selects all defaults. */
+#define GINNEL_REPLY_OPTIONS_INIT {sizeof(ginnel_reply_options), NULL}
+/** Replies to a request. `options` may be NULL. After GINNEL_E_WOULD_BLOCK, GINNEL_E_TOO_LARGE,
+ * GINNEL_E_USAGE or GINNEL_E_VERSION (headers for release 0.3), the request is still pending. */
 GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
-                               ginnel_error* error);
+                               const ginnel_reply_options* options, ginnel_error* error);
 /** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED, GINNEL_E_NOT_SERVED or
  * GINNEL_E_REFUSED (overloaded), and GINNEL_E_REPLY_FAILED otherwise. */
 GINNEL_EXPORT int ginnel_reject(ginnel_request* request, int code, ginnel_error* error);
@@ -569,6 +610,19 @@ GINNEL_EXPORT int ginnel_fail(ginnel_request* request, uint32_t application_code
 GINNEL_EXPORT const ginnel_message* ginnel_request_message(const ginnel_request* request);
 /** Returns the time left to reply before the requester's timeout, or 0. */
 GINNEL_EXPORT int64_t ginnel_request_remaining_ms(const ginnel_request* request);
+/** Returns nonzero if the requester has stopped waiting before the request was answered: it has
+ * canceled the call, timed out, closed or is known to be gone. A callback may poll it. */
+GINNEL_EXPORT int ginnel_request_is_canceled(const ginnel_request* request);
+/** Blocks until the request is canceled or answered, or `timeout_ms` has passed, and returns
+ * ginnel_request_is_canceled(). Runs no callbacks, and may be called from one. */
+GINNEL_EXPORT int ginnel_request_wait_canceled(const ginnel_request* request, int64_t timeout_ms);
+/** Handler for ginnel_request_on_cancel(). */
+typedef void (*ginnel_cancel_fn)(void* user);
+/** Calls `handler` once when the request is canceled; see Request::on_cancel() in message.h.
+ * Replaces the previous one, and NULL removes it. Doing so or freeing the request waits for a call
+ * that is running on another thread. Only one thread at a time may call this for a request. */
+GINNEL_EXPORT void ginnel_request_on_cancel(ginnel_request* request, ginnel_cancel_fn handler,
+                                            void* user);
 /** Frees a request. If it is still pending, it fails with GINNEL_E_REPLY_FAILED. */
 GINNEL_EXPORT void ginnel_request_free(ginnel_request* request);
 
@@ -808,20 +862,18 @@ GINNEL_EXPORT void ginnel_lock_free(ginnel_lock* lock);
  * a thread for disk I/O, even with GINNEL_LOOP_EXTERNAL.
  * @{ */
 
-/** A TTL that never ends. */
-#define GINNEL_NO_TTL (-1)
-
 /** An outbox. It may outlive its node, which closes it. Free it with ginnel_outbox_free(). */
 typedef struct ginnel_outbox ginnel_outbox;
 /** A message whose TTL ended without an acknowledgment. It may have arrived nevertheless. */
 typedef struct ginnel_expired {
-  size_t size;               /**< Size of this struct. */
-  const char* id;            /**< As returned by ginnel_outbox_send(). */
-  const char* peer;          /**< As given by the sender. */
-  const char* channel;       /**< Channel name. */
-  const void* data;          /**< Payload. */
-  size_t data_size;          /**< Size of `data` in bytes. */
-  const ginnel_error* error; /**< The latest failure for this peer and channel. */
+  size_t size;                /**< Size of this struct. */
+  const char* id;             /**< As returned by ginnel_outbox_send(). */
+  const char* peer;           /**< As given by the sender. */
+  const char* channel;        /**< Channel name. */
+  const void* data;           /**< Payload. */
+  size_t data_size;           /**< Size of `data` in bytes. */
+  const ginnel_error* error;  /**< The latest failure for this peer and channel. */
+  const char* const* headers; /**< See ginnel_header(). */
 } ginnel_expired;
 /** The callback owns `expired`, and may free it later on any thread. Further reports may wait for
  * that. */
@@ -831,14 +883,15 @@ GINNEL_EXPORT void ginnel_expired_free(ginnel_expired* expired, int failed);
 
 /** A message that was rejected, or has reached `max_deliveries`. */
 typedef struct ginnel_dead_letter {
-  size_t size;             /**< Size of this struct. */
-  const char* id;          /**< As returned by ginnel_outbox_send(). */
-  const char* peer;        /**< As given by the sender. */
-  const char* channel;     /**< Channel name. */
-  const void* data;        /**< Payload. */
-  size_t data_size;        /**< Size of `data` in bytes. */
-  uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
-  const char* reason;      /**< How the last delivery ended. */
+  size_t size;                /**< Size of this struct. */
+  const char* id;             /**< As returned by ginnel_outbox_send(). */
+  const char* peer;           /**< As given by the sender. */
+  const char* channel;        /**< Channel name. */
+  const void* data;           /**< Payload. */
+  size_t data_size;           /**< Size of `data` in bytes. */
+  uint32_t delivery_count;    /**< See ginnel_message.delivery_count. */
+  const char* reason;         /**< How the last delivery ended. */
+  const char* const* headers; /**< See ginnel_header(). */
 } ginnel_dead_letter;
 
 /** Options for ginnel_outbox_open(). */
@@ -855,13 +908,22 @@ typedef struct ginnel_outbox_options {
 /** Opens or creates the result's `outbox`, and resumes its delivery. `options` may be NULL. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_open(ginnel_node* node,
                                                 const ginnel_outbox_options* options);
+/** Options for ginnel_outbox_send(). */
+typedef struct ginnel_outbox_send_options {
+  size_t size;    /**< Size of this struct. */
+  int64_t ttl_ms; /**< How long delivery is attempted; not negative. Default: no limit. */
+  const char* id; /**< Up to 64 bytes. Default: a random one. */
+  const char* const* headers; /**< See ginnel_header(). */
+} ginnel_outbox_send_options;
+/** Initializer for a ginnel_outbox_send_options that selects all defaults. */
+#define GINNEL_OUTBOX_SEND_OPTIONS_INIT {sizeof(ginnel_outbox_send_options), 0, NULL, NULL}
 /** The result's `text` is the message's id, once it has been synced to disk. `peer` may be `@any`.
- * `ttl_ms` is positive or GINNEL_NO_TTL. `id` is up to 64 bytes, or NULL for a random one. Fails
- * with GINNEL_E_LIMIT if the outbox is full, and with GINNEL_E_FILE if the disk is full or has
- * failed. Pending calls share a commit. Blocks only while 16 MiB of messages wait for the disk. */
+ * `options` may be NULL. Fails with GINNEL_E_LIMIT if the outbox is full, and with GINNEL_E_FILE if
+ * the disk is full or has failed. Pending calls share a commit. Blocks only while 16 MiB of
+ * messages wait for the disk. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer,
                                                 const char* channel, const void* data, size_t size,
-                                                int64_t ttl_ms, const char* id);
+                                                const ginnel_outbox_send_options* options);
 /** Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
  * After GINNEL_E_TIMEOUT, the messages stay stored. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);

@@ -22,13 +22,14 @@ class GINNEL_EXPORT Inbox {
   using ReadyFn = std::function<bool()>;
   /// Consecutive messages of one sender and channel. An acknowledged message has its own batch.
   struct Batch {
-    Id from;                           ///< The sender.
-    std::string from_name;             ///< May be empty.
-    std::string channel;               ///< Channel name.
-    std::string id;                    ///< See Message::id().
-    std::vector<std::byte> data;       ///< The concatenated payloads.
-    std::vector<std::uint32_t> ends;   ///< The offset in `data` at which each payload ends.
-    std::uint32_t delivery_count = 1;  ///< See Message::delivery_count().
+    Id from;                            ///< The sender.
+    std::string from_name;              ///< May be empty.
+    std::string channel;                ///< Channel name.
+    std::string id;                     ///< See Message::id().
+    std::vector<std::byte> data;        ///< The concatenated payloads.
+    std::vector<std::uint32_t> ends;    ///< The offset in `data` at which each payload ends.
+    std::uint32_t delivery_count = 1;   ///< See Message::delivery_count().
+    std::vector<Headers> headers = {};  ///< Of each message. Empty if none has any.
   };
   /// How the processing of the last seen message ended.
   enum class Outcome {

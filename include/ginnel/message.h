@@ -3,7 +3,9 @@
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>
+#include <ginnel/headers.h>
 #include <ginnel/id.h>
+#include <ginnel/subscription.h>
 
 #include <chrono>
 #include <cstddef>
@@ -78,23 +80,26 @@ class [[nodiscard]] Delivery {
 /// message exists.
 class GINNEL_EXPORT Message {
  public:
-  /// Creates a message that owns its contents.
+  /// Creates a message that owns its contents. The last argument is for internal use.
   static Message owning(const Id& from, std::string from_name, std::string channel,
-                        std::vector<std::byte> data) {
+                        std::vector<std::byte> data, std::string header_block = {}) {
     const auto owned = std::make_shared<const Owned>(
-        Owned{std::move(from_name), std::move(channel), std::move(data)});
+        Owned{std::move(from_name), std::move(channel), std::move(data), std::move(header_block)});
     Message out(from, owned->from_name, owned->channel, owned->data);
+    out.header_block_ = owned->header_block;
     out.owned_ = owned;
     return out;
   }
-  /// Creates a message that borrows its contents. The last four arguments are for internal use.
+  /// Creates a message that borrows its contents. The last five arguments are for internal use.
   Message(const Id& from, std::string_view from_name, std::string_view channel,
           std::span<const std::byte> data, const std::function<Delivery()>* defer_fn = nullptr,
-          bool acked = false, std::string_view id = {}, std::uint32_t deliveries = 1)
+          bool acked = false, std::string_view id = {}, std::uint32_t deliveries = 1,
+          std::string_view header_block = {})
       : from_(from),
         from_name_(from_name),
         channel_(channel),
         id_(id),
+        header_block_(header_block),
         data_(data),
         defer_(defer_fn),
         wants_ack_(acked),
@@ -110,6 +115,12 @@ class GINNEL_EXPORT Message {
   std::span<const std::byte> data() const { return data_; }
   /// Returns a copy of the payload as a string.
   std::string text() const { return {reinterpret_cast<const char*>(data_.data()), data_.size()}; }
+  /// Returns the value of the header with exactly this name, if there is one.
+  std::optional<std::string_view> header(std::string_view name) const;
+  /// Returns a copy of all headers.
+  Headers headers() const;
+  /// Returns true if there is at least one header.
+  bool has_headers() const { return !header_block_.empty(); }
   /// Returns true if the message was sent with Node::send_acked().
   bool wants_ack() const { return wants_ack_; }
   /// Returns the id of a durable message, which is the same in every redelivery. It is empty for
@@ -130,10 +141,12 @@ class GINNEL_EXPORT Message {
   std::string_view from_name_;
   std::string_view channel_;
   std::string_view id_;
+  std::string_view header_block_;
   struct Owned {
     std::string from_name;
     std::string channel;
     std::vector<std::byte> data;
+    std::string header_block;
   };
   std::span<const std::byte> data_;
   const std::function<Delivery()>* defer_;
@@ -142,36 +155,73 @@ class GINNEL_EXPORT Message {
   std::shared_ptr<const Owned> owned_;  ///< Backing storage; null if borrowed.
 };
 
+/// Options for Request::reply().
+struct ReplyOptions {
+  Headers headers = {};  ///< See headers.h.
+};
+
 /// A message that expects one reply, which may be sent from the handler or later from any thread.
 /// Copies refer to the same request, which fails if the last copy is destroyed without a reply.
 /// Thread-safe: if several threads reply, exactly one succeeds.
 class GINNEL_EXPORT Request : public Message {
  public:
   /// Sends `data` as the reply, or fails the request if `error` is set.
-  using ReplyFn = std::function<Result<void, Error>(const std::optional<Error>& error,
-                                                    std::span<const std::byte> data)>;
-  /// Implements remaining().
-  using RemainingFn = std::function<std::chrono::nanoseconds()>;
+  using ReplyFn = std::function<Result<void, Error>(
+      const std::optional<Error>& error, std::span<const std::byte> data, const Headers& headers)>;
+  /// For internal use: implements the methods of Request with the same names.
+  class Caller {
+   public:
+    /// @cond
+    virtual std::chrono::nanoseconds remaining() const = 0;
+    virtual bool is_canceled() const = 0;
+    virtual bool wait_canceled(std::chrono::nanoseconds timeout) const = 0;
+    virtual Subscription on_cancel(std::function<void()> handler) = 0;
+    /// @endcond
+
+   protected:
+    ~Caller() = default;
+  };
   /// For internal use.
-  Request(Message message, ReplyFn reply_fn, RemainingFn remaining_fn)
+  Request(Message message, ReplyFn reply_fn, std::shared_ptr<Caller> caller)
       : Message(std::move(message)),
-        state_(std::make_shared<State>(std::move(reply_fn), std::move(remaining_fn))) {}
+        state_(std::make_shared<State>(std::move(reply_fn), std::move(caller))) {}
 
   /// Returns the time left to reply before the requester's timeout, or zero. It allows for the
   /// network delay and does not depend on wall clocks. Use it as the timeout of nested requests.
-  std::chrono::nanoseconds remaining() const { return state_->remaining(); }
+  std::chrono::nanoseconds remaining() const { return state_->caller->remaining(); }
 
-  /// Queues the reply and returns.
+  /// Returns true if the requester has stopped waiting before the request was answered: it has
+  /// canceled the call, timed out, closed or is known to be gone. The same holds once this program
+  /// has lost its node. A handler can then return without a reply. It can poll this while it
+  /// occupies the handler thread.
+  bool is_canceled() const { return state_->caller->is_canceled(); }
+  /// Blocks until is_canceled(), the request is answered or `timeout` has passed, and returns
+  /// is_canceled(). It runs no handlers. For a gossip query, it returns at once.
+  bool wait_canceled(std::chrono::nanoseconds timeout) const {
+    return state_->caller->wait_canceled(timeout);
+  }
+  /// Calls `handler` once, on the handler thread, when the node learns that the requester has
+  /// stopped waiting, or soon if it already has. This suits a request that is answered after its
+  /// handler has returned. A requester that is cut off or runs release 0.3 does not report its
+  /// timeout, so also limit the work to remaining(). A gossip query never calls it.
+  Subscription on_cancel(std::function<void()> handler) const {
+    if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
+    return state_->caller->on_cancel(std::move(handler));
+  }
+
+  /// Queues the reply and returns. This also succeeds if the request was canceled.
   ///
-  /// Errors: kWouldBlock (the send window is full; see Node::on_writable()) and
-  /// kTooLarge (over 16 MiB), which leave the request pending; kClosed (already answered, or the
-  /// node is closed).
-  Result<void, Error> reply(std::span<const std::byte> data) const {
-    return state_->respond(std::nullopt, data);
+  /// Errors that leave the request pending: kWouldBlock (the send window is full; see
+  /// Node::on_writable()), kTooLarge (over 16 MiB), kUsage (invalid headers, or any in the response
+  /// to a gossip query), kVersion (headers for a requester of release 0.3). Otherwise: kClosed
+  /// (already answered, or the node is closed).
+  Result<void, Error> reply(std::span<const std::byte> data,
+                            const ReplyOptions& options = {}) const {
+    return state_->respond(std::nullopt, data, options.headers);
   }
   /// Overload for text.
-  Result<void, Error> reply(std::string_view text) const {
-    return reply(std::as_bytes(std::span(text)));
+  Result<void, Error> reply(std::string_view text, const ReplyOptions& options = {}) const {
+    return reply(std::as_bytes(std::span(text)), options);
   }
   /// Fails the request. The requester receives `code` if it is kDenied, kNotServed or kRefused
   /// (overloaded), and kReplyFailed otherwise. The last two mean that the request had no effect, so
@@ -187,24 +237,25 @@ class GINNEL_EXPORT Request : public Message {
 
  private:
   struct State {
-    State(ReplyFn reply_fn, RemainingFn remaining_fn)
-        : send(std::move(reply_fn)), remaining(std::move(remaining_fn)) {}
+    State(ReplyFn reply_fn, std::shared_ptr<Caller> requester)
+        : send(std::move(reply_fn)), caller(std::move(requester)) {}
     ~State() {
       if (send) (void)respond(Error{Errc::kReplyFailed, {}, {}}, {});
     }
-    Result<void, Error> respond(const std::optional<Error>& error,
-                                std::span<const std::byte> data) {
+    Result<void, Error> respond(const std::optional<Error>& error, std::span<const std::byte> data,
+                                const Headers& headers = {}) {
       const std::lock_guard lock(mutex);
       if (!send) return Fail(Error{Errc::kClosed, "the request was already answered", ""});
-      auto out = send(error, data);
+      auto out = send(error, data, headers);
       const bool can_retry =
-          !out && (out.error().code == Errc::kWouldBlock || out.error().code == Errc::kTooLarge);
+          !out && (out.error().code == Errc::kWouldBlock || out.error().code == Errc::kTooLarge ||
+                   out.error().code == Errc::kUsage || out.error().code == Errc::kVersion);
       if (!can_retry) send = nullptr;
       return out;
     }
     std::mutex mutex;
     ReplyFn send;  ///< Empty once answered.
-    const RemainingFn remaining;
+    const std::shared_ptr<Caller> caller;
   };
   std::shared_ptr<State> state_;
 };
@@ -223,6 +274,7 @@ struct Undelivered {
   std::string_view channel;             ///< Channel name.
   std::span<const std::byte> data;      ///< Payload.
   Error error;                          ///< For example kUnknownPeer or kUnreachable.
+  Headers headers = {};                 ///< As given by the sender.
 };
 
 /// A per-peer failure of Node::send_acked().

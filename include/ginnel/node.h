@@ -75,6 +75,24 @@ enum class IfUnserved {
   kWait,  ///< Retry until the timeout. Such requests may be reordered.
 };
 
+/// Options for Node::send() and Node::publish().
+struct SendOptions {
+  /// How long to wait for space in the send window. With 0, the call fails with kWouldBlock.
+  std::chrono::nanoseconds timeout{0};
+  Headers headers = {};  ///< See headers.h.
+};
+
+/// Options for Node::send_acked().
+struct SendAckedOptions {
+  Headers headers = {};  ///< See headers.h.
+};
+
+/// Options for Node::request().
+struct RequestOptions {
+  IfUnserved if_unserved = IfUnserved::kFail;  ///< Applies if the channel has no responder.
+  Headers headers = {};                        ///< See headers.h.
+};
+
 /// A peer name that selects one node that serves the channel or port. With "@any:KEY=VALUE", that
 /// node must also have this ACL tag, which it cannot set itself. Any other suffix after the colon
 /// is a kUsage error. Message::from(), AckResult::reached, Stream::peer() and Socket::peer() show
@@ -234,9 +252,9 @@ class GINNEL_EXPORT Node {
   /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
   ///
-  /// If their send window (4 MiB) is full, waits up to `timeout` for space. With no timeout, fails
-  /// with kWouldBlock, and on_writable() signals when to retry. Until then, the window accepts a
-  /// message of any valid size.
+  /// If their send window (4 MiB) is full, waits up to SendOptions::timeout for space. By default,
+  /// fails with kWouldBlock, and on_writable() signals when to retry. Until then, the window
+  /// accepts a message of any valid size.
   ///
   /// The message occupies the window until a handler at the peer has returned from it. Otherwise it
   /// is reported to on_undelivered() and flush(): the access rules deny it, the name stays unknown
@@ -244,13 +262,13 @@ class GINNEL_EXPORT Node {
   /// has no subscriber for network.retain (30 s). An orderly restart within that time loses
   /// nothing.
   ///
-  /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer or channel),
-  /// kClosed. A failed call has no effect.
+  /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer, channel or
+  /// headers), kClosed. A failed call has no effect.
   Result<void, Error> send(std::string_view peer, std::string_view channel,
-                           std::span<const std::byte> data, std::chrono::nanoseconds timeout = {});
+                           std::span<const std::byte> data, const SendOptions& options = {});
   /// Overload for text.
   Result<void, Error> send(std::string_view peer, std::string_view channel, std::string_view text,
-                           std::chrono::nanoseconds timeout = {});
+                           const SendOptions& options = {});
 
   /// Like send(), to each subscriber. The slowest one sets the rate. The message is not
   /// retained for later subscribers. If there are none, on_undelivered() and flush() report
@@ -261,10 +279,10 @@ class GINNEL_EXPORT Node {
   /// is skipped until it catches up, and its messages
   /// are reported to on_undelivered() with kLimit.
   Result<void, Error> publish(std::string_view channel, std::span<const std::byte> data,
-                              std::chrono::nanoseconds timeout = {});
+                              const SendOptions& options = {});
   /// Overload for text.
   Result<void, Error> publish(std::string_view channel, std::string_view text,
-                              std::chrono::nanoseconds timeout = {});
+                              const SendOptions& options = {});
 
   /// Waits until the receiving applications have handled all messages queued so far, and the
   /// replies have been sent. A handler that fails has still handled its message; use send_acked()
@@ -280,7 +298,8 @@ class GINNEL_EXPORT Node {
   /// Sends a message to one or more peers with application-level acknowledgment. The result lists
   /// the peers whose application did not consume it within `timeout`, and is empty on success.
   Future<AckResult> send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                               std::span<const std::byte> data, std::chrono::nanoseconds timeout);
+                               std::span<const std::byte> data, std::chrono::nanoseconds timeout,
+                               const SendAckedOptions& options = {});
 
   /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
   /// resumes the delivery of its messages. With Loop::kExternal, it ends before it returns. Not
@@ -292,20 +311,22 @@ class GINNEL_EXPORT Node {
 
   /// Sends a request, which completes with a reply or an error within `timeout`. The remote
   /// application receives it at most once. `peer` may be this node, `@master` or kAnyResponder.
+  /// If the call is canceled, a handler that has not started never gets the request, and a running
+  /// one sees Request::is_canceled().
   ///
   /// Errors: kTimeout, kNotServed (no responder), kRefused (shed under overload, without being
   /// run), kReplyFailed, kDenied, kUnknownPeer, kHubUnreachable (responders unknown),
   /// kUnreachable (the peer crashed or was silent for network.retain, possibly after handling the
   /// request), kTooLarge, kWouldBlock (the 32 MiB window is full; see on_writable()), kUsage,
-  /// kClosed.
+  /// kVersion (see headers.h), kClosed.
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::span<const std::byte> data,
                                          std::chrono::nanoseconds timeout,
-                                         IfUnserved unserved = IfUnserved::kFail);
+                                         const RequestOptions& options = {});
   /// Overload for text.
   Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
                                          std::string_view text, std::chrono::nanoseconds timeout,
-                                         IfUnserved unserved = IfUnserved::kFail);
+                                         const RequestOptions& options = {});
 
   /// Opens a stream, which the remote application must accept within `timeout`. A node's memory
   /// limits its streams, which count until they are destroyed. kAnyResponder selects the other
@@ -399,8 +420,8 @@ class GINNEL_EXPORT Node {
   /// Subscribes to requests on a channel or prefix. The node's handlers with the longest match
   /// share them.
   ///
-  /// The handler never gets an expired request. While others are waiting, one that is unlikely to
-  /// finish in time fails with kRefused. If you queue requests yourself, check
+  /// The handler never gets an expired or canceled request. While others are waiting, one that is
+  /// unlikely to finish in time fails with kRefused. If you queue requests yourself, check
   /// Request::remaining().
   Subscription on_request(std::string_view channel, std::function<void(const Request&)> handler);
   /// Accepts incoming streams on a channel. Only the first registered handler receives them.

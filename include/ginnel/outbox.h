@@ -36,6 +36,7 @@ struct Expired {
   Error error;  ///< The latest failure for this peer and channel, or else kTimeout.
   /// Keeps the message in the outbox until Delivery::complete(). Later reports may wait for that.
   std::function<Delivery()> defer;
+  Headers headers = {};  ///< As given by the sender.
 };
 
 /// A message that the outbox has given up on. It counts against OutboxOptions::max_bytes, and does
@@ -47,13 +48,14 @@ struct DeadLetter {
   std::vector<std::byte> data;       ///< Payload.
   std::uint32_t delivery_count = 0;  ///< See Message::delivery_count().
   std::string reason;                ///< How the last delivery ended, as "E_CODE: text".
+  Headers headers = {};              ///< As given by the sender.
 };
 
 /// Options for Node::open_outbox().
 struct OutboxOptions {
   /// The SQLite file. Default: outbox.db in Options::dir. Attached and ephemeral nodes need a path.
   std::string path = {};
-  /// The capacity. A message counts as its payload, its peer and channel names and 128 bytes.
+  /// The capacity. A message counts as its payload, headers, peer and channel names and 128 bytes.
   std::uint64_t max_bytes = std::uint64_t{256} << 20;
   /// Receives expired messages on the handler thread, possibly before open_outbox() ends. A
   /// message is deleted after the handler has returned, and is reported again after an exception or
@@ -63,6 +65,19 @@ struct OutboxOptions {
   /// doubles from 0.1 s to 30 s, so the default takes about six minutes. A hang counts only after
   /// an hour for a named peer, and a crash counts for every message whose handler was running.
   std::uint32_t max_deliveries = 20;
+};
+
+/// Options for Outbox::send().
+struct OutboxSendOptions {
+  /// How long delivery is attempted, including time when the outbox is closed. Default: no limit.
+  std::optional<std::chrono::nanoseconds> ttl = {};
+  /// An id of up to 64 bytes, such as an order number, by which the receiver can also recognize a
+  /// message that was stored twice. Default: a random one.
+  std::string id = {};
+  /// See headers.h. They are stored, and are the same in every redelivery. If the receiver runs
+  /// release 0.3, the message becomes a dead letter. That release cannot open a file that has ever
+  /// held headers.
+  Headers headers = {};
 };
 
 /// Options for Outbox::dead_letters().
@@ -77,9 +92,6 @@ class OutboxWorker;
 /// A persistent queue of outgoing messages; see outbox.h. It may outlive its node, which closes it.
 class GINNEL_EXPORT Outbox {
  public:
-  /// How long delivery is attempted, including time when the outbox is closed. nullopt: no limit.
-  using Ttl = std::optional<std::chrono::nanoseconds>;
-
   /// For internal use; call Node::open_outbox().
   explicit Outbox(std::shared_ptr<api::OutboxWorker> worker);
   /// Move constructor.
@@ -94,19 +106,16 @@ class GINNEL_EXPORT Outbox {
   /// the same time share a commit. Blocks only while 16 MiB of messages wait for the disk. A
   /// canceled call still stores the message.
   ///
-  /// The id is random, unless `id` gives one of up to 64 bytes, such as an order number. The
-  /// receiver can then also recognize a message that was stored twice.
-  ///
   /// Errors: kLimit (the outbox is full), kFile (the disk is full or has failed, or the file is
-  /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel, id or TTL, or a TTL without
-  /// OutboxOptions::on_expired), kClosed.
+  /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel, id, headers or TTL, or a TTL
+  /// without OutboxOptions::on_expired), kClosed.
   Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
-                                          std::span<const std::byte> data, Ttl ttl = {},
-                                          std::string_view id = {});
+                                          std::span<const std::byte> data,
+                                          const OutboxSendOptions& options = {});
   /// Overload for text.
   Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
-                                          std::string_view text, Ttl ttl = {},
-                                          std::string_view id = {});
+                                          std::string_view text,
+                                          const OutboxSendOptions& options = {});
 
   /// Returns the oldest dead letters. Errors of these three calls: kFile, kClosed.
   Future<Result<std::vector<DeadLetter>, Error>> dead_letters(

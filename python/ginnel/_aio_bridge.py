@@ -21,6 +21,8 @@ from ._node import Node
 # Events that a Receiver holds, which covers a full key-value store twice. Further ones count as missed.
 EVENTS_MAX = 1 << 18
 _SENDS_PER_TURN = 64
+# Most request handlers finish within this time, and so never pay for a cancellation callback.
+_WATCH_DELAY_SECONDS = 0.02
 
 
 def threadsafe(function: Callable[..., object]) -> Callable[..., None]:
@@ -339,16 +341,21 @@ class RequestReceiver(InboxReceiver[Request]):
         loop = asyncio.get_running_loop()
         timer: asyncio.TimerHandle
 
-        def expire(request: Request) -> None:
+        def expire(request: Request, is_first: bool = False) -> None:
             nonlocal timer
-            if request._is_answered:  # a handler may go on working after its reply
+            timer.cancel()
+            # A handler may go on working after its reply.
+            if request._is_answered or task not in self._running or timeout.expired():
                 return
-            if remaining := request.remaining():  # a loop with a coarse clock, as on Windows, runs timers early
-                timer = loop.call_later(remaining, expire, request)
-            else:
+            if request.canceled:
                 timeout.reschedule(0)
+                return
+            # Repeated, because a loop with a coarse clock, as on Windows, runs timers early.
+            timer = loop.call_later(request.remaining(), expire, request)
+            if is_first:  # a reference to the request would keep it from failing once it is dropped
+                request.on_cancel(threadsafe(lambda: task in self._running and expire(self._running[task])))
 
-        timer = loop.call_later(request.remaining(), expire, request)
+        timer = loop.call_later(min(request.remaining(), _WATCH_DELAY_SECONDS), expire, request, True)
         try:
             async with timeout:
                 await respond(request)

@@ -20,6 +20,7 @@ from . import _native
 T = TypeVar("T")
 Data = Union[str, bytes, bytearray, memoryview]
 StrPath = Union[str, "os.PathLike[str]"]
+Headers = Mapping[str, str]
 Handler = Callable[[T], object]
 LogHandler = Callable[[int, str], object]
 CFunction = Callable[..., Any]
@@ -254,6 +255,24 @@ def timeout_options(timeout: float | None) -> Any:
 
 def tag_changes(set: Mapping[str, str] | None, remove: Iterable[str]) -> Any:
     return new_struct(_native.TagChanges, set=to_pair_array(set), remove=to_string_array(remove))
+
+
+def from_header_array(array: Any) -> dict[str, str]:
+    texts = from_string_array(array) if array[0] else ()
+    return dict(zip(texts[::2], texts[1::2])) if texts else {}
+
+
+def with_headers(structure: Any, headers: Headers | None, **fields: object) -> Any:
+    """Returns a C structure of options, or None if they all have their defaults."""
+    if not headers and not any(fields.values()):
+        return None
+    texts = [text for pair in (headers or {}).items() for text in pair]
+    if not all(isinstance(text, str) for text in texts):
+        raise TypeError("header names and values must be strings")
+    if any("\0" in text for text in texts):
+        raise ValueError("embedded null byte in a header")
+    array = (c.c_char_p * (len(texts) + 1))(*(text.encode() for text in texts))
+    return new_struct(structure, headers=array, **fields)
 
 
 def new_error() -> _native.Error:

@@ -5,22 +5,19 @@ import contextlib
 import threading
 import time
 import traceback
+import weakref
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from . import _native
-from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, c_callback, c_string, check,
-                    copy_data, create_handle, decode, reject_async, to_bytes)
+from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, Headers, c_callback, c_string, check,
+                    copy_data, create_handle, decode, from_header_array, reject_async, to_bytes, wait_in_slices,
+                    with_headers)
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
 # A message handler yields to other senders and handlers after this time.
 TURN_SECONDS = 0.002
-
-
-def message_fields(view: Any) -> tuple[str, str, str, bytes]:
-    message = view[0]
-    return decode(message.from_), decode(message.from_name), decode(message.channel), copy_data(message)
 
 
 class Message:
@@ -29,12 +26,13 @@ class Message:
     - `from_id`, `from_name`: the sender's identity. `from_name` may be empty.
     - `channel`: the channel on which it arrived.
     - `data`: the payload as bytes.
+    - `headers`: a dict of the sender's headers, which may be empty.
     - `id`: the id of a durable message, which is the same in every redelivery. Empty for other messages.
     - `delivery_count`: how often a handler has been given this durable message, including this time and those
       that crashed their program. 1 for other messages.
     """
 
-    __slots__ = ("from_id", "from_name", "channel", "data", "id", "_is_rejected")  # the last is set only by reject()
+    __slots__ = ("from_id", "from_name", "channel", "data", "id", "_headers", "_is_rejected")  # the last two may be unset
     delivery_count = 1
 
     def __init__(self, from_id: str, from_name: str, channel: str, data: bytes, id: str = "") -> None:
@@ -49,6 +47,21 @@ class Message:
         sender = self.from_name or self.from_id
         return f"<{type(self).__name__} from={sender!r} channel={self.channel!r} data={data}>"
 
+    def _load(self, view: Any) -> Message:
+        """Instead of __init__()."""
+        message = view[0]
+        Message.__init__(self, decode(message.from_), decode(message.from_name), decode(message.channel), copy_data(message))
+        if message.headers[0]:
+            self._headers = from_header_array(message.headers)
+        return self
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """The headers by name. An OpenTelemetry propagator can `extract` from it."""
+        if not hasattr(self, "_headers"):
+            self._headers = {}
+        return self._headers
+
     @property
     def text(self) -> str:
         """`data` decoded as UTF-8, with invalid bytes replaced."""
@@ -57,6 +70,10 @@ class Message:
     def reject(self) -> None:
         """Refuses the message when its handler ends: an acknowledged send fails, and a durable one is a dead letter."""
         self._is_rejected = True
+
+
+def to_reply(result: Any) -> Message:
+    return Message.__new__(Message)._load(result.reply)
 
 
 class DurableMessage(Message):
@@ -69,21 +86,46 @@ class Request(Message):
     A request that is garbage-collected without a reply fails with `Code.REPLY_FAILED`.
     """
 
-    __slots__ = ("_handle", "_is_answered")
+    __slots__ = ("_handle", "_is_answered", "_cancel_handlers", "__weakref__")
 
     def __init__(self, view: Any, handle: int) -> None:
-        super().__init__(*message_fields(view))
+        self._load(view)
         self._handle = handle
         self._is_answered = False
+        self._cancel_handlers: list[Callable[[], object]] = []
 
     def remaining(self) -> float:
         """Returns the seconds left to reply before the requester's timeout, or 0. Use it for nested requests."""
         return lib.ginnel_request_remaining_ms(self._handle) / 1000
 
-    def reply(self, data: Data) -> None:
-        """Sends the reply. After `Code.WOULD_BLOCK` or `Code.TOO_LARGE`, the request is still pending."""
+    @property
+    def canceled(self) -> bool:
+        """True if the requester has stopped waiting before the request was answered.
+
+        It has canceled the call, timed out, closed or is known to be gone. A handler can poll this, and then return None.
+        """
+        return bool(lib.ginnel_request_is_canceled(self._handle))
+
+    def wait_canceled(self, timeout: float | None = None) -> bool:
+        """Blocks until the request is canceled or answered, or `timeout` has passed. Returns `canceled`."""
+        wait_in_slices(timeout, lambda ms: lib.ginnel_request_wait_canceled(self._handle, ms) or self._is_answered)
+        return self.canceled
+
+    def on_cancel(self, handler: Callable[[], object]) -> None:
+        """Calls `handler()` once, on the handler thread, when the node learns that the requester has stopped waiting.
+
+        This suits a request that is answered after its handler has returned. A requester that is cut off or runs
+        release 0.3 does not report its timeout, so also limit the work to `remaining()`.
+        """
+        reject_async(handler)
+        self._cancel_handlers.append(handler)
+        _watched[self._handle] = self
+        lib.ginnel_request_on_cancel(self._handle, _notify_canceled, self._handle)
+
+    def reply(self, data: Data, *, headers: Headers | None = None) -> None:
+        """Sends the reply. The request is still pending after `Code.WOULD_BLOCK`, `TOO_LARGE`, `USAGE` or `VERSION`."""
         raw = to_bytes(data)
-        check(lib.ginnel_reply, self._handle, raw, len(raw))
+        check(lib.ginnel_reply, self._handle, raw, len(raw), with_headers(_native.ReplyOptions, headers) if headers else None)
         self._is_answered = True
 
     def fail(self, reason: Code | ApplicationError = Code.REPLY_FAILED) -> None:
@@ -109,6 +151,20 @@ class Request(Message):
     def __del__(self) -> None:
         if lib is not None:
             lib.ginnel_request_free(self._handle)
+
+
+def _run_cancel_handlers(handle: int) -> None:
+    request = _watched.get(handle)
+    while request and request._cancel_handlers:
+        try:
+            request._cancel_handlers.pop(0)()
+        except Exception:
+            traceback.print_exc()
+
+
+# The requests with cancellation handlers. One C callback serves them all, since creating one is slow.
+_watched: weakref.WeakValueDictionary[int, Request] = weakref.WeakValueDictionary()
+_notify_canceled = c_callback(_native.ReadyFn, _run_cancel_handlers, with_user=True)
 
 
 class ReplyQueue:
@@ -176,6 +232,11 @@ class Delivery:
     __del__ = abort
 
 
+def _set_headers(message: Message, headers: dict[str, str]) -> Message:
+    message._headers = headers
+    return message
+
+
 def check_concurrency(concurrency: int) -> None:
     if concurrency < 1:
         raise ValueError("concurrency must be at least 1")
@@ -226,6 +287,8 @@ class Inbox(Subscription):
         self._single = single
         self.messages = (single or Message(sender, name, channel, data[start:end])
                          for start, end in zip([0] + ends, self._unseen))
+        if batch.headers:
+            self.messages = map(_set_headers, self.messages, [from_header_array(item) for item in batch.headers[:len(ends)]])
         return True
 
     def take_delivery(self) -> Delivery | None:

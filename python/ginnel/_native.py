@@ -5,6 +5,7 @@ import os
 from typing import Any
 
 P, S, I64 = c.c_void_p, c.c_size_t, c.c_int64
+Strings = c.POINTER(c.c_char_p)
 LogFn = c.CFUNCTYPE(None, P, c.c_int, c.c_char_p)
 
 
@@ -65,6 +66,26 @@ class TimeoutOptions(c.Structure):
     _fields_ = [("size", S), ("timeout_ms", I64)]
 
 
+class SendOptions(c.Structure):
+    _fields_ = [("size", S), ("timeout_ms", I64), ("headers", Strings)]
+
+
+class SendAckedOptions(c.Structure):
+    _fields_ = [("size", S), ("headers", Strings)]
+
+
+class RequestOptions(c.Structure):
+    _fields_ = [("size", S), ("wait_for_responder", c.c_int), ("headers", Strings)]
+
+
+class ReplyOptions(c.Structure):
+    _fields_ = [("size", S), ("headers", Strings)]
+
+
+class OutboxSendOptions(c.Structure):
+    _fields_ = [("size", S), ("ttl_ms", I64), ("id", c.c_char_p), ("headers", Strings)]
+
+
 class Failed(c.Structure):
     _fields_ = [("size", S), ("peer", c.c_char_p), ("error", c.POINTER(Error))]
 
@@ -72,22 +93,26 @@ class Failed(c.Structure):
 class Message(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p),
                 ("channel", c.c_char_p), ("data", P), ("data_size", S), ("id", c.c_char_p),
-                ("delivery_count", c.c_uint32)]
+                ("delivery_count", c.c_uint32),
+                ("headers", Strings)]
 
 
 class Undelivered(c.Structure):
     _fields_ = [("size", S), ("outcome", c.c_int), ("peer", c.c_char_p), ("channel", c.c_char_p),
-                ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
+                ("data", P), ("data_size", S), ("error", c.POINTER(Error)),
+                ("headers", Strings)]
 
 
 class Expired(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
-                ("data", P), ("data_size", S), ("error", c.POINTER(Error))]
+                ("data", P), ("data_size", S), ("error", c.POINTER(Error)),
+                ("headers", Strings)]
 
 
 class DeadLetter(c.Structure):
     _fields_ = [("size", S), ("id", c.c_char_p), ("peer", c.c_char_p), ("channel", c.c_char_p),
-                ("data", P), ("data_size", S), ("delivery_count", c.c_uint32), ("reason", c.c_char_p)]
+                ("data", P), ("data_size", S), ("delivery_count", c.c_uint32), ("reason", c.c_char_p),
+                ("headers", Strings)]
 
 
 class Peer(c.Structure):
@@ -160,7 +185,8 @@ class Master(c.Structure):
 class Batch(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
                 ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p),
-                ("delivery_count", c.c_uint32)]
+                ("delivery_count", c.c_uint32),
+                ("headers", c.POINTER(Strings))]
 
 
 class Result(c.Structure):
@@ -271,10 +297,11 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_id": (S, [P, P, S]),
     "ginnel_name": (S, [P, P, S]),
     "ginnel_wait_online": (P, [P, I64]),
-    "ginnel_send": (c.c_int, [P, T, T, T, S, E]),
+    "ginnel_header": (T, [Strings, T]),
+    "ginnel_send": (c.c_int, [P, T, T, T, S, c.POINTER(SendOptions), E]),
     "ginnel_send_datagram": (P, [P, T, T, T, S]),
     "ginnel_max_datagram": (S, [P, T]),
-    "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64]),
+    "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64, c.POINTER(SendAckedOptions)]),
     "ginnel_on_message": (P, [P, T, MessageFn, P, E]),
     "ginnel_observe": (P, [P, T, MessageFn, P, E]),
     "ginnel_defer": (P, [c.POINTER(Message)]),
@@ -287,13 +314,16 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_on_writable": (P, [P, WritableFn, P, E]),
     "ginnel_missed": (c.c_uint64, [P]),
     "ginnel_unsubscribe": (None, [P]),
-    "ginnel_send_request": (P, [P, T, T, T, S, I64, c.c_int]),
+    "ginnel_send_request": (P, [P, T, T, T, S, I64, c.POINTER(RequestOptions)]),
     "ginnel_on_request": (P, [P, T, RequestFn, P, E]),
-    "ginnel_reply": (c.c_int, [P, T, S, E]),
+    "ginnel_reply": (c.c_int, [P, T, S, c.POINTER(ReplyOptions), E]),
     "ginnel_reject": (c.c_int, [P, c.c_int, E]),
     "ginnel_fail": (c.c_int, [P, c.c_uint32, T, E]),
     "ginnel_request_message": (c.POINTER(Message), [P]),
     "ginnel_request_remaining_ms": (I64, [P]),
+    "ginnel_request_is_canceled": (c.c_int, [P]),
+    "ginnel_request_wait_canceled": (c.c_int, [P, I64]),
+    "ginnel_request_on_cancel": (None, [P, ReadyFn, P]),
     "ginnel_request_free": (None, [P]),
     "ginnel_open_stream": (P, [P, T, T, I64]),
     "ginnel_on_stream": (P, [P, T, StreamFn, P, E]),
@@ -369,8 +399,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_admin_confirm_policy": (P, [P, c.POINTER(AdminOptions)]),
     "ginnel_admin_rollback_policy": (P, [P, c.POINTER(RollbackPolicyOptions)]),
     "ginnel_admin_add_key": (P, [P, T, c.POINTER(AdminKeyOptions)]),
-    "ginnel_send_wait": (c.c_int, [P, T, T, T, S, I64, E]),
-    "ginnel_publish": (c.c_int, [P, T, T, S, I64, E]),
+    "ginnel_publish": (c.c_int, [P, T, T, S, c.POINTER(SendOptions), E]),
     "ginnel_flush": (P, [P, I64]),
     "ginnel_diagnostics_subscribers": (P, [P, T]),
     "ginnel_diagnostics_responders": (P, [P, T]),
@@ -393,7 +422,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_await_node": (P, [P, E]),
     "ginnel_future_free": (None, [P]),
     "ginnel_outbox_open": (P, [P, c.POINTER(OutboxOptions)]),
-    "ginnel_outbox_send": (P, [P, T, T, T, S, I64, T]),
+    "ginnel_outbox_send": (P, [P, T, T, T, S, c.POINTER(OutboxSendOptions)]),
     "ginnel_outbox_dead_letters": (P, [P, c.POINTER(DeadLetterOptions)]),
     "ginnel_outbox_retry_dead_letter": (P, [P, T]),
     "ginnel_outbox_remove_dead_letter": (P, [P, T]),

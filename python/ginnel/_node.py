@@ -13,9 +13,9 @@ from typing import Any
 
 from . import _native, _socket, _types
 from ._admin import Admin
-from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, LogHandler, StrPath,
-                    c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds, new_struct,
-                    reject_async, retired_callbacks, to_bytes, to_string_array)
+from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, Headers, LogHandler,
+                    StrPath, c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds,
+                    new_struct, reject_async, retired_callbacks, to_bytes, to_string_array, with_headers)
 from ._diagnostics import Diagnostics
 from ._future import Future, ThreadFuture, blocking, to_none
 from ._gossip import Gossip
@@ -23,7 +23,7 @@ from ._handle import NodeHandle, Subscription
 from ._kv import Kv
 from ._lock import Lock, lost_callback
 from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscription, ReplyQueue, Request,
-                       check_concurrency, message_fields)
+                       check_concurrency, to_reply)
 from ._native import lib
 from ._outbox import Expired, Outbox, open_outbox, report_to
 from ._metadata import Metadata
@@ -244,7 +244,8 @@ class Node(NodeHandle):
         """Returns the `Gossip` calls, for the member list, member tags and queries."""
         return Gossip(self)
 
-    def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0) -> None:
+    def send(self, peer: str, channel: str, data: Data, timeout: float | None = 0, *,
+             headers: Headers | None = None) -> None:
         """Queues a message of up to 16 MiB. Messages arrive reliably, in order per peer and channel.
 
         If the send window is full, waits up to `timeout` (None: no limit) and fails with `Code.TIMEOUT`. By
@@ -253,20 +254,19 @@ class Node(NodeHandle):
         """
         raw = data if type(data) is bytes else to_bytes(data)
         # A failed call has no effect, so the first attempt saves the cost of an error structure.
-        if ("\0" in peer or "\0" in channel
-                or lib.ginnel_send(self._handle, peer.encode(), channel.encode(), raw, len(raw), None)):
-            check_in_slices(timeout, lib.ginnel_send_wait, self._checked_handle(), c_string(peer), c_string(channel),
-                            raw, len(raw))
+        if (headers or "\0" in peer or "\0" in channel
+                or lib.ginnel_send(self._handle, peer.encode(), channel.encode(), raw, len(raw), None, None)):
+            _send(lib.ginnel_send, timeout, headers, self._checked_handle(), c_string(peer), c_string(channel), raw, len(raw))
 
-    def publish(self, channel: str, data: Data, timeout: float | None = 0) -> None:
+    def publish(self, channel: str, data: Data, timeout: float | None = 0, *, headers: Headers | None = None) -> None:
         """Like `send()`, to each subscriber.
 
         `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, and `Code.HUB_UNREACHABLE`
         if the node cannot learn them within `network.retain`.
         """
         raw = data if type(data) is bytes else to_bytes(data)
-        if "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), 0, None):
-            check_in_slices(timeout, lib.ginnel_publish, self._checked_handle(), c_string(channel), raw, len(raw))
+        if headers or "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), None, None):
+            _send(lib.ginnel_publish, timeout, headers, self._checked_handle(), c_string(channel), raw, len(raw))
 
     @blocking
     def flush(self, timeout: float | None = None) -> Future[None]:
@@ -292,28 +292,31 @@ class Node(NodeHandle):
 
     @blocking
     def send_acked(self, peers: str | Iterable[str], channel: str, data: Data,
-                   timeout: float | None = 10) -> Future[AckResult]:
+                   timeout: float | None = 10, *, headers: Headers | None = None) -> Future[AckResult]:
         """Sends a message to one or more peers, and waits for their handlers to process it.
 
         Returns the failures, so an empty list means success. The peer `"@any"` selects one subscriber,
         and `"@any:KEY=VALUE"` one with this ACL tag. The result's `reached` says which.
         """
         names = to_string_array([peers] if isinstance(peers, str) else peers)
-        call = lib.ginnel_send_acked(self._checked_handle(), names, len(names) - 1, *_call_arguments(channel, data, timeout))
+        call = lib.ginnel_send_acked(self._checked_handle(), names, len(names) - 1, *_call_arguments(channel, data, timeout),
+                                     with_headers(_native.SendAckedOptions, headers) if headers else None)
         return Future(call, _types.to_ack_result, tolerate=lambda _: True)
 
     @blocking
     def request(self, peer: str, channel: str, data: Data, timeout: float | None = 10, *,
-                wait_for_responder: bool = False) -> Future[Message]:
+                wait_for_responder: bool = False, headers: Headers | None = None) -> Future[Message]:
         """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
         The peer `"@any"` selects one responder, balancing the load. If there is no responder, fails
         with `Code.NOT_SERVED` unless `wait_for_responder` is set. `Code.REFUSED` means that an overloaded
-        responder did not run the request.
+        responder did not run the request. Canceling the call reaches the handler; see `Request.canceled`.
         """
-        call = lib.ginnel_send_request(self._checked_handle(), c_string(peer), *_call_arguments(channel, data, timeout),
-                                       wait_for_responder)
-        return Future(call, lambda result: Message(*message_fields(result.reply)))
+        options = None
+        if headers or wait_for_responder:
+            options = with_headers(_native.RequestOptions, headers, wait_for_responder=wait_for_responder)
+        call = lib.ginnel_send_request(self._checked_handle(), c_string(peer), *_call_arguments(channel, data, timeout), options)
+        return Future(call, to_reply)
 
     @blocking
     def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Future[Stream]:
@@ -522,6 +525,13 @@ def version() -> str:
 def _warn_undelivered(count: int) -> None:
     if count:
         warnings.warn(f"the node was closed with {count} undelivered messages", RuntimeWarning, stacklevel=3)
+
+
+def _send(function: CFunction, timeout: float | None, headers: Headers | None, *arguments: object) -> None:
+    def attempt(timeout_ms: int, error: object) -> int:
+        return function(*arguments, with_headers(_native.SendOptions, headers, timeout_ms=timeout_ms), error)
+
+    check_in_slices(timeout, attempt)
 
 
 def _call_arguments(channel: str, data: Data, timeout: float | None) -> tuple[bytes | None, bytes, int, int]:

@@ -5,8 +5,8 @@ import ctypes as c
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (Data, GinnelError, Handler, StrPath, c_callback, c_string, copy_data, decode, milliseconds,
-                    new_struct, reject_async, retired_callbacks, to_bytes)
+from ._call import (Data, GinnelError, Handler, Headers, StrPath, c_callback, c_string, copy_data, decode,
+                    from_header_array, milliseconds, new_struct, reject_async, retired_callbacks, to_bytes, with_headers)
 from ._future import Future, ThreadFuture, blocking, to_list, to_none, to_text
 from ._handle import NodeHandle
 from ._native import lib
@@ -16,7 +16,7 @@ class Expired(NamedTuple):
     """A durable message whose TTL ended without an acknowledgment. It may have arrived nevertheless.
 
     - `id`: as returned by `Outbox.send()`.
-    - `peer`, `channel`, `data`: the destination and payload.
+    - `peer`, `channel`, `data`, `headers`: as given by the sender.
     - `error`: the latest failure for this peer and channel, as a `GinnelError`.
     """
 
@@ -25,12 +25,13 @@ class Expired(NamedTuple):
     channel: str
     data: bytes
     error: GinnelError
+    headers: dict[str, str]
 
 
 class DeadLetter(NamedTuple):
     """A durable message that was rejected or has reached `max_deliveries`. It stays stored, and does not expire.
 
-    - `id`, `peer`, `channel`, `data`: as in `Expired`.
+    - `id`, `peer`, `channel`, `data`, `headers`: as in `Expired`.
     - `delivery_count`: how often a handler had it.
     - `reason`: how the last delivery ended.
     """
@@ -41,12 +42,13 @@ class DeadLetter(NamedTuple):
     data: bytes
     delivery_count: int
     reason: str
+    headers: dict[str, str]
 
 
 def _to_dead_letter(view: Any) -> DeadLetter:
     item = view[0]
     return DeadLetter(decode(item.id), decode(item.peer), decode(item.channel), copy_data(item), item.delivery_count,
-                      decode(item.reason))
+                      decode(item.reason), from_header_array(item.headers))
 
 
 class ExpiryReport:
@@ -58,7 +60,7 @@ class ExpiryReport:
     def __enter__(self) -> Expired:
         item = self._view[0]
         return Expired(decode(item.id), decode(item.peer), decode(item.channel), copy_data(item),
-                       GinnelError._from_c(item.error[0]))
+                       GinnelError._from_c(item.error[0]), from_header_array(item.headers))
 
     def __exit__(self, exc_type: object, *_: object) -> None:
         view, self._view = self._view, None
@@ -94,18 +96,20 @@ class Outbox:
 
     @blocking
     def send(self, peer: str, channel: str, data: Data, ttl: float | None = None, *,
-             id: str | None = None) -> Future[str]:
+             id: str | None = None, headers: Headers | None = None) -> Future[str]:
         """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
 
         `peer` may be `"@any"` for one consumer. Delivery is attempted for `ttl` seconds (None: no limit), which
         requires an `on_expired` handler. Concurrent calls share a commit. The id is random, unless `id` gives one of
-        up to 64 bytes, by which the receiver can also recognize a message that was stored twice.
+        up to 64 bytes, by which the receiver can also recognize a message that was stored twice. `headers` are the
+        same in every redelivery. Release 0.3 cannot open a file that has ever held some.
 
         Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
         """
         raw = to_bytes(data)
-        return Future(lib.ginnel_outbox_send(self._handle, c_string(peer), c_string(channel), raw, len(raw),
-                                             milliseconds(ttl), c_string(id)), to_text)
+        ttl_ms = 0 if ttl is None else milliseconds(ttl) or -1  # to the C API, 0 means no limit
+        options = with_headers(_native.OutboxSendOptions, headers, ttl_ms=ttl_ms, id=c_string(id))
+        return Future(lib.ginnel_outbox_send(self._handle, c_string(peer), c_string(channel), raw, len(raw), options), to_text)
 
     @blocking
     def dead_letters(self, limit: int = 100) -> Future[list[DeadLetter]]:

@@ -5,7 +5,7 @@ import ctypes as c
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import GinnelError, copy_data, decode, from_string_array
+from ._call import GinnelError, copy_data, decode, from_header_array, from_string_array
 from ._future import to_list
 
 
@@ -163,7 +163,7 @@ class Undelivered(NamedTuple):
     """A message that `Node.send()` accepted but could not deliver.
 
     - `sent`: true if it may have arrived. Otherwise no application has received it, and none will.
-    - `peer`, `channel`, `data`: the destination and payload.
+    - `peer`, `channel`, `data`, `headers`: as given by the sender.
     - `error`: the cause, as a `GinnelError`.
     """
 
@@ -172,6 +172,7 @@ class Undelivered(NamedTuple):
     channel: str
     data: bytes
     error: GinnelError
+    headers: dict[str, str]
 
 
 def _none_if_negative(number: float) -> float | None:
@@ -217,7 +218,7 @@ def to_member(view: Any) -> Member:
 def to_undelivered(view: Any) -> Undelivered:
     message = view[0]
     return Undelivered(message.outcome == 1, decode(message.peer), decode(message.channel), copy_data(message),
-                       GinnelError._from_c(message.error[0]))
+                       GinnelError._from_c(message.error[0]), from_header_array(message.headers))
 
 
 def to_ack_result(result: Any) -> AckResult:

@@ -29,7 +29,7 @@ from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, Mess
                           SendQueues, StreamReceiver, awaitable, completion, is_own_cancellation, report, resolve,
                           thread_completion, threadsafe, when_ready)
 from ._aio_kv import Kv, KvWatch
-from ._call import Code, Data, GinnelError, Handler, StrPath, reject_async, to_bytes
+from ._call import Code, Data, GinnelError, Handler, Headers, StrPath, reject_async, to_bytes
 from ._future import Future, start, to_none
 from ._handle import Subscription
 from ._lock import Lock
@@ -130,16 +130,16 @@ class Node:
     async def __aexit__(self, *_: object) -> None:
         _node._warn_undelivered(await self.close())
 
-    async def send(self, peer: str, channel: str, data: Data) -> None:
+    async def send(self, peer: str, channel: str, data: Data, *, headers: Headers | None = None) -> None:
         """Queues a message, waiting while the send window is full. A canceled call may have queued it.
 
         Concurrent calls with the same `peer` and `channel` arguments keep the order in which they started.
         """
-        await self._sends.submit((peer, channel), lambda: self._node.send(peer, channel, data))
+        await self._sends.submit((peer, channel), lambda: self._node.send(peer, channel, data, headers=headers))
 
-    async def publish(self, channel: str, data: Data) -> None:
+    async def publish(self, channel: str, data: Data, *, headers: Headers | None = None) -> None:
         """Like `send()`, to all current subscribers. See `ginnel.Node.publish()`."""
-        await self._sends.submit(channel, lambda: self._node.publish(channel, data))
+        await self._sends.submit(channel, lambda: self._node.publish(channel, data, headers=headers))
 
     async def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
         """See `ginnel.Node.open_stream()`."""
@@ -237,8 +237,8 @@ class Node:
                    handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
         """Runs `handler` in a new task for each request. It replies as in `ginnel.Node.on_request()`.
 
-        A handler that has not replied by the request's deadline is canceled; use `asyncio.shield()` for work that
-        must finish. If that keeps happening, fewer handlers run at once and the excess requests are refused.
+        A handler that has not replied is canceled when its request is (see `Request.canceled`); use `asyncio.shield()` for
+        work that must finish. If deadlines keep passing, fewer handlers run at once and the excess requests are refused.
         """
 
         async def respond(request: Request) -> None:

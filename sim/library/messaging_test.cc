@@ -96,7 +96,7 @@ TEST_F(SimulatedMessaging, SmallMessagesSharePackets) {
 }
 
 TEST_F(SimulatedMessaging, UnservedRequestsFailInOneRoundTrip) {
-  auto waiting = a_.request("b", "work", "", 60s, IfUnserved::kWait);
+  auto waiting = a_.request("b", "work", "", 60s, {.if_unserved = IfUnserved::kWait});
   std::vector<Future<Result<Message, Error>>> replies;
   for (int i = 0; i < 10; ++i) replies.push_back(a_.request("b", "work", "", 60s));
   const auto start = net_.now();
@@ -170,7 +170,8 @@ TEST_F(SimulatedMessaging, StalledSubscriberIsCutOffUntilItCatchesUp) {
   const auto losses = a_.on_undelivered([&](const Undelivered&) { ++reported; });
   ASSERT_TRUE(
       net_.run_until([&] { return a_.diagnostics().subscribers("count").value().size() == 2; }));
-  for (int i = 0; i < 300; ++i) a_.publish("count", std::string(50'000, 'x'), 8s).value();
+  for (int i = 0; i < 300; ++i)
+    a_.publish("count", std::string(50'000, 'x'), {.timeout = 8s}).value();
   EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kLimit);
   EXPECT_EQ(received_, 300u);
   is_reading = true;

@@ -11,7 +11,8 @@ ginnel_module(broker
 ginnel_module(api
   SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc library_hints.cc
     local_metadata.cc lock.cc node.cc node_impl.cc
-    metadata.cc stream.cc client/call_table.cc client/client.cc client/load_shedder.cc
+    message.cc metadata.cc stream.cc client/call_table.cc client/caller.cc client/client.cc
+    client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
   DEPS ginnel_broker

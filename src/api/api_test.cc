@@ -4,6 +4,7 @@
 
 #include "api/inline_executor.h"
 #include "api/node_impl.h"
+#include "api/query_request.h"
 #include "base/drain.h"
 #include "node/identity/bootstrap.h"
 
@@ -351,13 +352,14 @@ struct ReplyRecorder {
   bool full = false;
   Request request() {
     return {Message({}, "alice", "sum", {}),
-            [this](const std::optional<Error>& error, ConstBytes data) -> Result<void, Error> {
+            [this](const std::optional<Error>& error, ConstBytes data,
+                   const Headers&) -> Result<void, Error> {
               if (full) return Fail(Error{Errc::kWouldBlock, "", ""});
               replies.push_back(error ? std::string(code_name(error->code))
                                       : std::string(as_string_view(data)));
               return {};
             },
-            [] { return 1s; }};
+            std::make_shared<QueryCaller>(Instant() + 1s, [] { return Instant(); })};
   }
 };
 
@@ -509,7 +511,7 @@ class ClientTest : public ::testing::Test {
     executor_->shutdown();
   }
   Result<void, Error> send(const std::string& channel, std::size_t size) {
-    return client_.send(SendQueue::Kind::kMessages, "bob", channel, ByteVector(size), 0s);
+    return client_.send(SendQueue::Kind::kMessages, "bob", channel, ByteVector(size), {});
   }
   Lock acquire(Lock::OnLost on_lost) {
     std::optional<Lock> lock;

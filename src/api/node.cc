@@ -156,25 +156,25 @@ Id Node::id() const { return impl_ ? impl_->self().id : Id(); }
 std::string Node::name() const { return impl_ ? impl_->self().name : ""; }
 
 Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
-                               std::span<const std::byte> data, std::chrono::nanoseconds timeout) {
+                               std::span<const std::byte> data, const SendOptions& options) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->client().send(broker::Send::Kind::kMessages, peer, channel, data, timeout);
+  return impl_->client().send(broker::Send::Kind::kMessages, peer, channel, data, options);
 }
 
 Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
-                               std::string_view text, std::chrono::nanoseconds timeout) {
-  return send(peer, channel, bytes_of(text), timeout);
+                               std::string_view text, const SendOptions& options) {
+  return send(peer, channel, bytes_of(text), options);
 }
 
 Result<void, Error> Node::publish(std::string_view channel, std::span<const std::byte> data,
-                                  std::chrono::nanoseconds timeout) {
+                                  const SendOptions& options) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->client().send(broker::Send::Kind::kPublish, {}, channel, data, timeout);
+  return impl_->client().send(broker::Send::Kind::kPublish, {}, channel, data, options);
 }
 
 Result<void, Error> Node::publish(std::string_view channel, std::string_view text,
-                                  std::chrono::nanoseconds timeout) {
-  return publish(channel, bytes_of(text), timeout);
+                                  const SendOptions& options) {
+  return publish(channel, bytes_of(text), options);
 }
 
 Future<Result<void, Error>> Node::flush(std::chrono::nanoseconds timeout) {
@@ -185,13 +185,16 @@ Future<Result<void, Error>> Node::flush(std::chrono::nanoseconds timeout) {
 
 Future<AckResult> Node::send_acked(const std::vector<std::string>& peers, std::string_view channel,
                                    std::span<const std::byte> data,
-                                   std::chrono::nanoseconds timeout) {
+                                   std::chrono::nanoseconds timeout,
+                                   const SendAckedOptions& options) {
   return api::make_future<AckResult>(
       api::executor_of(impl_.get()),
       [peers](const Error& error) { return all_failed(peers, error); },
       [&](auto done, const auto& token) {
         if (!impl_) return done(all_failed(peers, moved_from_error()));
-        impl_->client().send_acked(peers, channel, data, timeout, std::move(done), token);
+        const auto headers = api::to_header_block(options.headers, data.size());
+        if (!headers) return done(all_failed(peers, headers.error()));
+        impl_->client().send_acked(peers, channel, data, timeout, *headers, std::move(done), token);
       });
 }
 
@@ -225,16 +228,23 @@ Subscription Node::observe(std::string_view channel, std::function<void(const Me
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout,
-                                             IfUnserved unserved) {
-  const auto kind = unserved == IfUnserved::kWait ? CallKind::kWaitingRequest : CallKind::kRequest;
+                                             const RequestOptions& options) {
+  const auto kind =
+      options.if_unserved == IfUnserved::kWait ? CallKind::kWaitingRequest : CallKind::kRequest;
   return start_call<Message>(impl_.get(), [&](auto done, const auto& token) {
+    auto headers = api::to_header_block(options.headers, data.size());
+    if (!headers) return done(Fail(headers.error()));
     impl_->client().start(
-        {0, kind, std::string(peer), std::string(channel), timeout,
-         broker::make_payload(to_vector(data))},
+        {.kind = kind,
+         .peer = std::string(peer),
+         .channel = std::string(channel),
+         .timeout = timeout,
+         .data = broker::make_payload(to_vector(data)),
+         .headers = *std::move(headers)},
         [name = std::string(channel), done = std::move(done)](broker::Completed result) {
           if (result.error) return done(Fail(*std::move(result.error)));
           done(Message::owning(result.peer, std::move(result.peer_name), name,
-                               std::move(result.data)));
+                               std::move(result.data), std::move(result.headers)));
         },
         token);
   });
@@ -243,8 +253,8 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
 Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
                                              std::string_view text,
                                              std::chrono::nanoseconds timeout,
-                                             IfUnserved unserved) {
-  return request(peer, channel, bytes_of(text), timeout, unserved);
+                                             const RequestOptions& options) {
+  return request(peer, channel, bytes_of(text), timeout, options);
 }
 
 Result<std::unique_ptr<Inbox>, Error> Node::open_inbox(Inbox::Kind kind, std::string_view channel,
@@ -300,9 +310,10 @@ Subscription Node::on_undelivered(std::function<void(const Undelivered&)> handle
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
   return impl_->client().outgoing()->undelivered().add(
       impl_->executor(),
-      [handler = std::move(handler)](const broker::Undelivered& lost, ConstBytes data) {
+      [handler = std::move(handler)](const broker::Undelivered& lost, ConstBytes rest) {
         handler({lost.sent ? Undelivered::Outcome::kUnknown : Undelivered::Outcome::kNotSent,
-                 lost.peer, lost.peer_text, lost.channel, data, lost.error});
+                 lost.peer, lost.peer_text, lost.channel, wire::first_message(rest), lost.error,
+                 wire::decode_headers(wire::first_headers(rest))});
       });
 }
 

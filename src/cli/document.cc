@@ -14,8 +14,15 @@ std::string change_text(std::string_view key, const doc::Payload& value) {
 }
 
 doc::Object message_document(const Message& message) {
-  return {{"from", doc::Object{{"id", message.from().text()}, {"name", message.from_name()}}},
-          doc::bytes_entry("data", as_string_view(message.data()))};
+  doc::Object out{
+      {"from", doc::Object{{"id", message.from().text()}, {"name", message.from_name()}}},
+      doc::bytes_entry("data", as_string_view(message.data()))};
+  doc::Object headers;
+  for (const auto& [name, value] : message.headers())
+    headers.push_back(doc::is_utf8(value) ? doc::Entry(name, value)
+                                          : doc::bytes_entry(name, value));
+  if (!headers.empty()) out.push_back({"headers", headers});
+  return out;
 }
 
 }  // namespace ginnel::cli

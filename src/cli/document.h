@@ -12,7 +12,7 @@ namespace ginnel::cli {
 // One line for an event of a watch, with only the size of a binary or multiline value.
 // A change without bytes is a deletion.
 std::string change_text(std::string_view key, const doc::Payload& value);
-// The sender and payload of a message or reply.
+// The sender, payload and headers of a message or reply.
 doc::Object message_document(const Message& message);
 
 }  // namespace ginnel::cli

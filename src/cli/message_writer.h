@@ -7,11 +7,19 @@
 
 namespace ginnel::cli {
 
+inline constexpr Flag kHeaderFlag = {.name = "--header",
+                                     .value = "NAME:VALUE",
+                                     .description = "add a header",
+                                     .repeatable = true,
+                                     .letter = 'H'};
+// Returns the values of kHeaderFlag. Errors: kUsage, kTooLarge.
+Result<Headers, Error> header_flags(const Arguments& arguments);
+
 class MessageWriter {
  public:
   // `timeout` limits each wait for buffer space.
   MessageWriter(const Context& context, const Arguments& arguments, Attachment& attachment,
-                std::string channel, std::optional<Nanoseconds> timeout);
+                std::string channel, std::optional<Nanoseconds> timeout, Headers headers);
 
   // Publishes the message if there is no `peer`. Errors: those of Node::send() and
   // Attachment::wait().
@@ -33,6 +41,7 @@ class MessageWriter {
   Attachment& attachment_;
   const std::string channel_;
   const std::optional<Nanoseconds> timeout_;
+  const SendOptions options_;
   bool has_noted_backpressure_ = false;
   std::mutex mutex_;                    // guards losses_
   std::map<std::string, Loss> losses_;  // by peer

@@ -19,10 +19,13 @@ void ReplyJobs::handle(const Request& request) {
   std::unique_lock lock(mutex_);
   if (!is_accepting_) return (void)request.fail(Errc::kNotServed);
   const Nanoseconds remaining = request.remaining();
+  std::string headers;
+  for (const auto& [name, value] : request.headers()) headers += name + ":" + value + "\n";
   const io::Environment variables = {
       {"GINNEL_FROM_ID", request.from().is_nil() ? "" : request.from().text()},
       {"GINNEL_FROM_NAME", std::string(request.from_name())},
       {"GINNEL_CHANNEL", std::string(request.channel())},
+      {"GINNEL_HEADERS", headers},
       {"GINNEL_REMAINING", std::to_string(to_seconds(remaining))}};
   std::list<Filter> added;  // takes no slot if the thread cannot be created
   added.emplace_back(command_, variables);

@@ -60,9 +60,17 @@ void dispatch(ControlType type, ConstBytes body) {
 void check_record(ConstBytes body) {
   const Reply reply = parse_reply(body);
   GINNEL_ASSERT(equal(parse_reply(encode_reply(reply)).data, reply.data));
+  GINNEL_ASSERT(parse_reply(encode_reply(reply)).headers == reply.headers);
   const auto record = parse_record(body);
   if (!record) return;
-  GINNEL_ASSERT(equal(to_bytes(record->header), body.first(body.size() - record->payload.size())));
+  ByteVector prefix = to_bytes(record->header);
+  append_headers(prefix, record->headers);
+  GINNEL_ASSERT(equal(prefix, body.first(body.size() - record->payload.size())));
+  GINNEL_ASSERT(encode_headers(decode_headers(record->headers)) == record->headers);
+  if (!record->header.deadline_ms) {
+    const auto [with, without] = partition_by_headers(record->payload);
+    GINNEL_ASSERT(with.size() + without.size() == record->payload.size() && !has_headers(without));
+  }
   GINNEL_ASSERT(record->header.deadline_ms || count_messages(record->payload) > 0);
 }
 

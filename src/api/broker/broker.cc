@@ -143,7 +143,7 @@ bool Broker::apply(Instant now, Session& session, const Send& send) {
 
 // Tracks the call as next_id_, or fails it.
 bool Broker::admit(Session& session, const Call& call) {
-  const std::size_t cost = call.data->size() + kCallOverheadBytes;
+  const std::size_t cost = call.data->size() + call.headers.size() + kCallOverheadBytes;
   if (!reserve(cost, kUnsettledBytesMax)) {
     session.sink(Completed{call.call, node_full_error()});
     return false;
@@ -228,7 +228,8 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
             .deadline = now + call.timeout,
             .unserved = waits ? node::WhenUnserved::kWait : node::WhenUnserved::kFail,
             .durable = call.durable,
-            .stall_timeout = call.stall_timeout});
+            .stall_timeout = call.stall_timeout,
+            .headers = call.headers});
 }
 
 bool Broker::apply(Instant now, Session& session, const Call& call) {
@@ -364,8 +365,11 @@ void Broker::handle(Instant now, const node::Event& event) {
               .is_rejected = acked->is_rejected});
   } else if (const auto* request = std::get_if<node::RequestCompleted>(&event)) {
     if (!request->reply) return complete({request->call, request->reply.error()});
-    complete(
-        {request->call, {}, request->peer, peer_name(core_, now, request->peer), *request->reply});
+    complete({.call = request->call,
+              .peer = request->peer,
+              .peer_name = peer_name(core_, now, request->peer),
+              .data = *request->reply,
+              .headers = request->headers});
   } else if (const auto* granted = std::get_if<node::LockGranted>(&event)) {
     const auto it = calls_.find(granted->call);
     if (it != calls_.end())

@@ -26,7 +26,7 @@ Outcome outcome_of(const wire::Reply& reply) {
 }
 
 std::size_t delivery_cost(const node::IncomingRecord& record) {
-  return record.buffer->size() +
+  return record.buffer->size() + record.headers.size() +
          (record.is_call() ? kCallOverheadBytes : wire::kRecordOverheadBytes);
 }
 
@@ -126,6 +126,23 @@ void Distributor::handle(Instant now, const node::Event& event) {
     deliver_datagram(now, *datagram);
   } else if (const auto* reduced = std::get_if<node::AccessReduced>(&event)) {
     retract_denied(*reduced);
+  } else if (const auto* canceled = std::get_if<node::RequestCanceled>(&event)) {
+    cancel_requests(*canceled);
+  }
+}
+
+void Distributor::cancel_requests(const node::RequestCanceled& canceled) {
+  auto it = requests_.lower_bound({canceled.from, canceled.id.value_or(0)});
+  while (it != requests_.end() && it->from == canceled.from &&
+         it->id == canceled.id.value_or(it->id)) {
+    OpenRecord& open = *clients_.at(it->client).deliveries.at(it->delivery).open;
+    if (open.record.arrival > canceled.last_arrival) {
+      ++it;
+      continue;
+    }
+    open.is_canceled = true;
+    notify_(it->client, Abandoned{it->delivery});
+    it = requests_.erase(it);
   }
 }
 
@@ -273,6 +290,8 @@ void Distributor::deliver(Instant now, OpenRecord next,
     client.deliveries.emplace(last_delivery_,
                               OpenDelivery{open, subscriber->id, subscriber->is_observer});
     client.windows(subscriber->is_observer).add(window, delivery_cost(record));
+    if (record.is_request())
+      requests_.insert({record.flow.peer, record.id, subscriber->client, last_delivery_});
     notify_(subscriber->client,
             Deliver{.delivery = last_delivery_,
                     .subscription = subscriber->id,
@@ -283,7 +302,9 @@ void Distributor::deliver(Instant now, OpenRecord next,
                     .deadline = may_expire ? *record.deadline : now + kTimeoutMax,
                     .durable = record.durable,
                     .buffer = record.buffer,
-                    .offset = record.buffer->size() - data.size()});
+                    .offset = record.buffer->size() - data.size(),
+                    .headers = record.headers,
+                    .accepts_headers = record.accepts_headers});
   }
 }
 
@@ -316,6 +337,8 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   if (entry.empty()) return false;
   OpenRecord& open = *entry.mapped().open;
   const node::Flow& flow = open.window;
+  if (open.record.is_request())
+    requests_.erase({flow.peer, open.record.id, client, command.delivery});
   const bool was_full = state.consumed.total_usage() >= kProgramBytesMax;
   state.windows(entry.mapped().is_to_observer).remove(flow, delivery_cost(open.record));
   const auto subscriber = state.subscribers.find(entry.mapped().subscription);
@@ -387,7 +410,7 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
   if (open.is_denied)
     return receiver.reject(rest, outcome == Outcome::kAborted ? Code::kAborted : Code::kDenied);
   if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
-  if (rest.is_call() && *rest.deadline <= now) return;  // its sender has timed out
+  if (open.is_canceled || (rest.is_call() && *rest.deadline <= now)) return;  // nobody waits
   if (rest.is_request() || flows_.at(open.window).is_draining)
     return receiver.put_back(now, std::move(rest));
   receiver.reject(rest, Code::kNoSubscriber);  // later messages may have been handled

@@ -59,6 +59,7 @@ class Distributor {
     bool needs_ack = true;
     bool is_lent = false;
     bool is_denied = false;
+    bool is_canceled = false;
     bool is_incomplete = false;  // some subscription has not handled it
   };
   struct OpenDelivery {
@@ -76,6 +77,13 @@ class Distributor {
     PerPeerQuota<node::Flow>& windows(bool is_observer) {
       return is_observer ? observed : consumed;
     }
+  };
+  struct OpenRequest {
+    Id from;
+    std::uint64_t id = 0;
+    ClientId client = 0;
+    std::uint64_t delivery = 0;
+    friend auto operator<=>(const OpenRequest&, const OpenRequest&) = default;
   };
   struct FlowState {
     std::size_t open_records = 0;
@@ -98,6 +106,7 @@ class Distributor {
   void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
   void retract_denied(const node::AccessReduced& change);
+  void cancel_requests(const node::RequestCanceled& canceled);
   void finish_observed(Instant now, const OpenRecord& open);
   void send_ack(Instant now, const OpenRecord& open);
 
@@ -107,6 +116,7 @@ class Distributor {
   node::PatternMap<std::vector<Subscriber*>> subscribers_;
   std::map<node::Flow, FlowState> flows_;   // those with open records
   node::Selector<std::uint64_t> selector_;  // by Subscriber::serial
+  std::set<OpenRequest> requests_;          // the deliveries that can still be canceled
   std::uint64_t last_delivery_ = 0;
   std::uint64_t last_serial_ = 0;
 };

@@ -27,7 +27,8 @@ auto fields(Is<Send> auto& v) {
   return std::tie(v.call, v.kind, v.peer, v.channel, v.batch, v.delivery);
 }
 auto fields(Is<Call> auto& v) {
-  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable, v.stall_timeout);
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable, v.stall_timeout,
+                  v.headers);
 }
 auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
 auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
@@ -39,13 +40,15 @@ auto fields(Is<Undelivered> auto& v) {
   return std::tie(v.peer, v.peer_text, v.channel, v.sent, v.error, v.batch);
 }
 auto fields(Is<Completed> auto& v) {
-  return std::tie(v.call, v.error, v.peer, v.peer_name, v.data, v.was_delivered, v.is_rejected);
+  return std::tie(v.call, v.error, v.peer, v.peer_name, v.data, v.was_delivered, v.is_rejected,
+                  v.headers);
 }
 auto fields(Is<Deliver> auto& v) {
   return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
-                  v.durable, v.buffer, v.offset);
+                  v.durable, v.buffer, v.offset, v.headers, v.accepts_headers);
 }
 auto fields(Is<Retract> auto& v) { return std::tie(v.subscription, v.from, v.channel); }
+auto fields(Is<Abandoned> auto& v) { return std::tie(v.delivery); }
 auto fields(Is<Missed> auto& v) { return std::tie(v.subscription, v.count); }
 auto fields(Is<Granted> auto& v) { return std::tie(v.call, v.fence, v.until); }
 auto fields(Is<Progressed> auto& v) { return std::tie(v.call); }
@@ -248,8 +251,9 @@ class Decoder {
 };
 
 bool is_valid(const Send& send) {
+  constexpr std::size_t kReplyBytesMax = wire::kMessageBytesMax + 3;  // code, length of the headers
   const bool has_valid_payload = send.kind == Send::Kind::kReply
-                                     ? send.batch->size() <= wire::kMessageBytesMax + 1
+                                     ? send.batch->size() <= kReplyBytesMax
                                      : wire::is_valid_batch(*send.batch);
   return has_valid_payload && is_valid_channel(send.channel) &&
          send.peer.size() <= (send.kind == Send::Kind::kPublish ? 0 : kPeerTextBytesMax);
@@ -258,7 +262,8 @@ bool is_valid(const Call& call) {
   return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
          call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
          !(call.sends_record() && !is_valid_channel(call.channel)) &&
-         call.data->size() <= wire::kMessageBytesMax &&
+         call.data->size() + call.headers.size() <= wire::kMessageBytesMax &&
+         wire::is_valid_header_block(call.headers) &&
          call.durable.id.size() <= wire::kDurableIdBytesMax;
 }
 bool is_valid(const Subscribe& subscribe) {

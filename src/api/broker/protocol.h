@@ -112,6 +112,7 @@ struct Call {
   Payload data = make_payload({});
   wire::Durable durable = {};
   Nanoseconds stall_timeout = {};  // see node::Outgoing
+  std::string headers = {};        // a header block
 
   bool sends_record() const {
     return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
@@ -176,6 +177,7 @@ struct Completed {
   ByteVector data = {};
   bool was_delivered = false;  // see node::AckCompleted
   bool is_rejected = false;
+  std::string headers = {};  // of a reply, as a header block
 };
 struct Deliver {
   std::uint64_t delivery = 0;
@@ -188,6 +190,8 @@ struct Deliver {
   wire::Durable durable;
   Payload buffer;
   std::uint64_t offset = 0;
+  std::string headers = {};     // of a call, as a header block
+  bool accepts_headers = true;  // see node::IncomingRecord
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
 // The sender has lost its access, so the client must decline its queued deliveries.
@@ -196,6 +200,10 @@ struct Retract {
   Id from;
   std::string channel;
   friend auto operator<=>(const Retract&, const Retract&) = default;
+};
+// The caller of a request no longer waits. The client must still settle it, but need not run it.
+struct Abandoned {
+  std::uint64_t delivery = 0;
 };
 struct Missed {
   std::uint64_t subscription = 0;
@@ -211,7 +219,7 @@ struct Progressed {
   std::uint64_t call = 0;
 };
 using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
-                                  StreamNotification, WatchEvent, Retract, Progressed>;
+                                  StreamNotification, WatchEvent, Retract, Progressed, Abandoned>;
 
 // The data of the calls that have structured arguments and results, encoded as a frame.
 using CallData = std::variant<OutgoingQuery, QueryResult, StatusRequest, PeerIdentity,

@@ -16,6 +16,8 @@
 
 namespace {
 
+constexpr ginnel_request_options kWaitForResponder{sizeof(ginnel_request_options), 1, nullptr};
+
 // Provides an empty temporary state directory.
 class CAbiTest : public ::testing::Test {
  protected:
@@ -109,7 +111,7 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
   ginnel_subscription* subscription = ginnel_on_message(node, "tele.*", defer, &delivery, &error_);
   for (const bool completes : {true, false}) {
     delivery = nullptr;
-    ASSERT_EQ(ginnel_send(node, "solo", "tele.wind", "x", 1, &error_), GINNEL_OK);
+    ASSERT_EQ(ginnel_send(node, "solo", "tele.wind", "x", 1, nullptr, &error_), GINNEL_OK);
     for (int i = 0; i < 1000 && !delivery; ++i) ginnel_poll(node, 10, &error_);
     EXPECT_EQ(ginnel_await(ginnel_flush(node, 50), &error_), GINNEL_E_TIMEOUT);
     (completes ? ginnel_delivery_complete : ginnel_delivery_decline)(delivery);
@@ -140,8 +142,8 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
   ginnel_future* opening = ginnel_outbox_open(node, nullptr);
   ginnel_outbox* outbox = ginnel_future_wait(opening, -1)->outbox;
   ginnel_future_free(opening);
-  ASSERT_EQ(ginnel_await(ginnel_outbox_send(outbox, "solo", "jobs", "x", 1, GINNEL_NO_TTL, "17"),
-                         &error_),
+  const ginnel_outbox_send_options with_id{sizeof with_id, 0, "17", nullptr};
+  ASSERT_EQ(ginnel_await(ginnel_outbox_send(outbox, "solo", "jobs", "x", 1, &with_id), &error_),
             GINNEL_OK);
   EXPECT_EQ(ginnel_await(ginnel_outbox_flush(outbox, 60'000), &error_), GINNEL_OK);
   ginnel_future* future = ginnel_outbox_dead_letters(outbox, nullptr);
@@ -233,7 +235,7 @@ class CAbiLifetime : public CAbiTest {
       kFree(static_cast<Handle*>(user));
     };
     subscription_ = ginnel_on_message(node_, "free", handler, handle, nullptr);
-    ASSERT_EQ(ginnel_send(node_, "app", "free", "x", 1, nullptr), GINNEL_OK);
+    ASSERT_EQ(ginnel_send(node_, "app", "free", "x", 1, nullptr, nullptr), GINNEL_OK);
   }
 
   ginnel_node* hub_ = nullptr;
@@ -259,7 +261,7 @@ TEST_F(CAbiLifetime, CallbackFreesStreamDuringRead) {
 
 TEST_F(CAbiLifetime, CallbackFreesFutureDuringWait) {
   ginnel_future* const future =
-      ginnel_send_request(node_, "hub", "unserved", "", 0, 3'600'000, GINNEL_WAIT_FOR_RESPONDER);
+      ginnel_send_request(node_, "hub", "unserved", "", 0, 3'600'000, &kWaitForResponder);
   ASSERT_NE(future, nullptr);
   free_in_next_callback<ginnel_future, ginnel_future_free>(future);
   EXPECT_EQ(ginnel_future_wait(future, -1), nullptr);
@@ -272,7 +274,7 @@ TEST_F(CAbiLifetime, CallbackOfAFutureRunsOnceAfterCancellationOrClosing) {
   };
   for (const bool cancels : {true, false}) {
     ginnel_future* const future =
-        ginnel_send_request(node_, "hub", "unserved", "", 0, -1, GINNEL_WAIT_FOR_RESPONDER);
+        ginnel_send_request(node_, "hub", "unserved", "", 0, -1, &kWaitForResponder);
     ginnel_future_then(future, record, &codes);
     if (cancels) ginnel_future_cancel(future);
     ginnel_future_free(future);
@@ -288,7 +290,7 @@ TEST_F(CAbiLifetime, ResultOfAFutureGoesOnlyToItsFirstCallback) {
     static_cast<std::vector<int>*>(user)->push_back(result->error->code);
   };
   ginnel_future* const future =
-      ginnel_send_request(node_, "hub", "unserved", "", 0, -1, GINNEL_WAIT_FOR_RESPONDER);
+      ginnel_send_request(node_, "hub", "unserved", "", 0, -1, &kWaitForResponder);
   ginnel_future_then(future, record, &codes);
   ginnel_future_then(future, record, &codes);
   EXPECT_EQ(ginnel_await(future, nullptr), GINNEL_E_USAGE);
@@ -305,7 +307,7 @@ TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
 
 TEST(CAbi, RejectsNullNode) {
   ginnel_error error = GINNEL_ERROR_INIT;
-  EXPECT_EQ(ginnel_send(nullptr, "bob", "chat", "x", 1, &error), GINNEL_E_USAGE);
+  EXPECT_EQ(ginnel_send(nullptr, "bob", "chat", "x", 1, nullptr, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_on_message(nullptr, "chat", nullptr, nullptr, &error), nullptr);
   EXPECT_EQ(ginnel_poll(nullptr, 0, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_fd(nullptr), -1);

@@ -132,6 +132,33 @@ std::optional<std::map<std::string, std::string>> to_tag_map(const char* const* 
 // Throws if `changes` is invalid.
 TagChanges to_tag_changes(const ginnel_tag_changes* changes);
 
+// Copies a nullable struct of options and converts its `headers`. Returns false if it is invalid.
+template <class Struct>
+bool copy_with_headers(const Struct* from, Struct& known, Headers& headers) {
+  if (!from) return true;
+  const auto read = read_struct(from);
+  if (!read) return false;
+  known = *read;
+  auto converted = to_tag_map(known.headers);
+  if (converted) headers = *std::move(converted);
+  return converted.has_value();
+}
+
+// Owns a list of headers for C. An empty one allocates nothing.
+class HeaderList {
+ public:
+  explicit HeaderList(Headers headers) : headers_(std::move(headers)) {
+    if (!headers_.empty()) pointers_ = to_c_strings(headers_);
+  }
+  HeaderList(const HeaderList&) = delete;
+  const char* const* get() const { return headers_.empty() ? &end_ : pointers_.data(); }
+
+ private:
+  const Headers headers_;
+  std::vector<const char*> pointers_;
+  const char* const end_ = nullptr;
+};
+
 // Calls `function`, which returns a Result, and passes its value to `consume` if that is given.
 template <class Function, class... Consume>
 int call(bool args_valid, ginnel_error* error, Function function, Consume... consume) {
@@ -193,6 +220,7 @@ class MessageView : public ginnel_message {
   std::string from_name_;
   std::string channel_;
   std::string id_;
+  HeaderList headers_;
 };
 
 }  // namespace ginnel::c
@@ -200,4 +228,5 @@ class MessageView : public ginnel_message {
 struct ginnel_request {
   ginnel::Request request;
   ginnel::c::MessageView message{request};
+  ginnel::Subscription on_cancel = {};
 };

@@ -1,10 +1,14 @@
 // C API: inboxes, for event loops and for languages in which a callback per message is too slow.
+#include <list>
+
 #include "api/c/handles.h"
 
 struct ginnel_inbox {
   std::unique_ptr<ginnel::Inbox> inbox;
   std::optional<ginnel::Inbox::Batch> batch = {};
   std::string sender = {};
+  std::list<ginnel::c::HeaderList> header_lists = {};
+  std::vector<const char* const*> headers = {};
   ginnel_batch view = {};  // points into the members above
 };
 
@@ -48,10 +52,21 @@ const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox) {
   if (!inbox->batch) return nullptr;
   const Inbox::Batch& batch = *inbox->batch;
   inbox->sender = batch.from.text();
-  inbox->view = {sizeof(ginnel_batch), inbox->sender.c_str(), batch.from_name.c_str(),
-                 batch.data.data(),    batch.data.size(),     batch.ends.data(),
-                 batch.ends.size(),    batch.channel.c_str(), batch.id.c_str(),
-                 batch.delivery_count};
+  inbox->header_lists.clear();
+  inbox->headers.clear();
+  for (ginnel::Headers& headers : inbox->batch->headers)
+    inbox->headers.push_back(inbox->header_lists.emplace_back(std::move(headers)).get());
+  inbox->view = {sizeof(ginnel_batch),
+                 inbox->sender.c_str(),
+                 batch.from_name.c_str(),
+                 batch.data.data(),
+                 batch.data.size(),
+                 batch.ends.data(),
+                 batch.ends.size(),
+                 batch.channel.c_str(),
+                 batch.id.c_str(),
+                 batch.delivery_count,
+                 inbox->headers.empty() ? nullptr : inbox->headers.data()};
   return &inbox->view;
 }
 

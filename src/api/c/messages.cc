@@ -12,6 +12,14 @@ void present_reply(ResultView& view, const Message& reply) {
   view.reply = view.make<MessageView>(reply).get();
 }
 
+bool to_send_options(const ginnel_send_options* options, SendOptions& out) {
+  if (!options) return true;
+  ginnel_send_options known{};
+  if (!copy_with_headers(options, known, out.headers)) return false;
+  out.timeout = to_timeout(known.timeout_ms);
+  return true;
+}
+
 auto to_message_handler(ginnel_message_fn handler, void* user) {
   return [handler, user](const Message& message) { handler(user, MessageView(message).get()); };
 }
@@ -29,11 +37,13 @@ MessageView::MessageView(const Message& message)
       from_(message.from().text()),
       from_name_(message.from_name()),
       channel_(message.channel()),
-      id_(message.id()) {
+      id_(message.id()),
+      headers_(message.has_headers() ? message.headers() : Headers()) {
   ginnel_message& view = *this;
-  view = {sizeof view,      from_.c_str(),           from_name_.c_str(),
-          channel_.c_str(), message.data().data(),   message.data().size(),
-          id_.c_str(),      message.delivery_count()};
+  view = {
+      sizeof view,           from_.c_str(),         from_name_.c_str(), channel_.c_str(),
+      message.data().data(), message.data().size(), id_.c_str(),        message.delivery_count(),
+      headers_.get()};
 }
 
 }  // namespace ginnel::c
@@ -42,23 +52,25 @@ using namespace ginnel::c;
 
 extern "C" {
 
-int ginnel_send(ginnel_node* node, const char* peer, const char* channel, const void* data,
-                size_t size, ginnel_error* error) {
-  return ginnel_send_wait(node, peer, channel, data, size, 0, error);
+const char* ginnel_header(const char* const* headers, const char* name) {
+  for (; name && headers && headers[0] && headers[1]; headers += 2) {
+    if (std::strcmp(headers[0], name) == 0) return headers[1];
+  }
+  return nullptr;
 }
 
-int ginnel_send_wait(ginnel_node* node, const char* peer, const char* channel, const void* data,
-                     size_t size, int64_t timeout_ms, ginnel_error* error) {
-  return call(node && peer && channel, error, [&] {
-    return node->node.send(peer, channel, to_span(data, size), to_timeout(timeout_ms));
-  });
+int ginnel_send(ginnel_node* node, const char* peer, const char* channel, const void* data,
+                size_t size, const ginnel_send_options* options, ginnel_error* error) {
+  ginnel::SendOptions converted;
+  return call(node && peer && channel && to_send_options(options, converted), error,
+              [&] { return node->node.send(peer, channel, to_span(data, size), converted); });
 }
 
 int ginnel_publish(ginnel_node* node, const char* channel, const void* data, size_t size,
-                   int64_t timeout_ms, ginnel_error* error) {
-  return call(node && channel, error, [&] {
-    return node->node.publish(channel, to_span(data, size), to_timeout(timeout_ms));
-  });
+                   const ginnel_send_options* options, ginnel_error* error) {
+  ginnel::SendOptions converted;
+  return call(node && channel && to_send_options(options, converted), error,
+              [&] { return node->node.publish(channel, to_span(data, size), converted); });
 }
 
 ginnel_future* ginnel_flush(ginnel_node* node, int64_t timeout_ms) {
@@ -87,23 +99,28 @@ size_t ginnel_max_datagram(const ginnel_node* node, const char* peer) {
 
 ginnel_future* ginnel_send_acked(ginnel_node* node, const char* const* peers, size_t peer_count,
                                  const char* channel, const void* data, size_t size,
-                                 int64_t timeout_ms) {
-  return start_future(node && channel && (peers || peer_count == 0), [&] {
+                                 int64_t timeout_ms, const ginnel_send_acked_options* options) {
+  ginnel_send_acked_options known{};
+  ginnel::SendAckedOptions converted;
+  const bool is_valid = node && channel && (peers || peer_count == 0) &&
+                        copy_with_headers(options, known, converted.headers);
+  return start_future(is_valid, [&] {
     return node->node.send_acked(std::vector<std::string>(peers, peers + peer_count), channel,
-                                 to_span(data, size), to_timeout(timeout_ms));
+                                 to_span(data, size), to_timeout(timeout_ms), converted);
   });
 }
 
 ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer, const char* channel,
-                                   const void* data, size_t size, int64_t timeout_ms, int flags) {
-  using ginnel::IfUnserved;
-  const auto unserved =
-      (flags & GINNEL_WAIT_FOR_RESPONDER) != 0 ? IfUnserved::kWait : IfUnserved::kFail;
+                                   const void* data, size_t size, int64_t timeout_ms,
+                                   const ginnel_request_options* options) {
+  ginnel_request_options known{};
+  ginnel::RequestOptions converted;
   return start_future(
-      node && peer && channel,
+      node && peer && channel && copy_with_headers(options, known, converted.headers),
       [&] {
+        if (known.wait_for_responder != 0) converted.if_unserved = ginnel::IfUnserved::kWait;
         return node->node.request(peer, channel, to_span(data, size), to_timeout(timeout_ms),
-                                  unserved);
+                                  converted);
       },
       present_reply);
 }
@@ -151,13 +168,15 @@ ginnel_subscription* ginnel_on_undelivered(ginnel_node* node, ginnel_undelivered
       const std::string peer(message.peer_text);
       const std::string channel(message.channel);
       const ginnel_error reason = to_c_error(message.error);
+      const HeaderList headers(message.headers);
       const ginnel_undelivered view{sizeof view,
                                     unknown ? GINNEL_UNKNOWN : GINNEL_NOT_SENT,
                                     peer.c_str(),
                                     channel.c_str(),
                                     message.data.data(),
                                     message.data.size(),
-                                    &reason};
+                                    &reason,
+                                    headers.get()};
       handler(user, &view);
     });
   });
@@ -185,8 +204,12 @@ ginnel_subscription* ginnel_on_request(ginnel_node* node, const char* channel,
   });
 }
 
-int ginnel_reply(ginnel_request* request, const void* data, size_t size, ginnel_error* error) {
-  return call(request, error, [&] { return request->request.reply(to_span(data, size)); });
+int ginnel_reply(ginnel_request* request, const void* data, size_t size,
+                 const ginnel_reply_options* options, ginnel_error* error) {
+  ginnel_reply_options known{};
+  ginnel::ReplyOptions converted;
+  return call(request && copy_with_headers(options, known, converted.headers), error,
+              [&] { return request->request.reply(to_span(data, size), converted); });
 }
 
 int ginnel_reject(ginnel_request* request, int code, ginnel_error* error) {
@@ -206,6 +229,20 @@ const ginnel_message* ginnel_request_message(const ginnel_request* request) {
 int64_t ginnel_request_remaining_ms(const ginnel_request* request) {
   if (!request) return 0;
   return std::chrono::ceil<std::chrono::milliseconds>(request->request.remaining()).count();
+}
+
+int ginnel_request_is_canceled(const ginnel_request* request) {
+  return request && request->request.is_canceled();
+}
+
+int ginnel_request_wait_canceled(const ginnel_request* request, int64_t timeout_ms) {
+  return request && request->request.wait_canceled(to_timeout(timeout_ms));
+}
+
+void ginnel_request_on_cancel(ginnel_request* request, ginnel_cancel_fn handler, void* user) {
+  if (!request) return;
+  request->on_cancel.cancel();
+  if (handler) request->on_cancel = request->request.on_cancel([handler, user] { handler(user); });
 }
 
 void ginnel_request_free(ginnel_request* request) { delete request; }

@@ -13,10 +13,11 @@ class ExpiredView : public ginnel_expired {
         channel_(expired.channel),
         data_(expired.data.begin(), expired.data.end()),
         error_(to_c_error(expired.error)),
+        headers_(expired.headers),
         delivery_(expired.defer()) {
     ginnel_expired& view = *this;
     view = {sizeof view,  id_.c_str(),  peer_.c_str(), channel_.c_str(),
-            data_.data(), data_.size(), &error_};
+            data_.data(), data_.size(), &error_,       headers_.get()};
   }
   void complete() { delivery_.complete(); }
 
@@ -24,6 +25,7 @@ class ExpiredView : public ginnel_expired {
   const std::string id_, peer_, channel_;
   const std::vector<std::byte> data_;
   const ginnel_error error_;
+  const HeaderList headers_;
   Delivery delivery_;
 };
 
@@ -39,18 +41,19 @@ OutboxOptions to_outbox_options(const ginnel_outbox_options& options) {
   return out;
 }
 
-Outbox::Ttl to_ttl(std::int64_t milliseconds) {
+std::optional<std::chrono::nanoseconds> to_ttl(std::int64_t milliseconds) {
   using std::chrono::nanoseconds;
   constexpr std::int64_t kMax = nanoseconds::max() / std::chrono::milliseconds(1);
-  if (milliseconds < 0) return std::nullopt;
-  return std::chrono::milliseconds(std::min(milliseconds, kMax));
+  if (milliseconds == 0) return std::nullopt;
+  return std::chrono::milliseconds(std::clamp(milliseconds, -kMax, kMax));
 }
 
 void present_dead_letters(ResultView& view, const std::vector<DeadLetter>& letters) {
   for (const DeadLetter& letter : letters) {
     view.add(ginnel_dead_letter{sizeof(ginnel_dead_letter), letter.id.c_str(), letter.peer.c_str(),
                                 letter.channel.c_str(), letter.data.data(), letter.data.size(),
-                                letter.delivery_count, letter.reason.c_str()});
+                                letter.delivery_count, letter.reason.c_str(),
+                                view.make<HeaderList>(letter.headers).get()});
   }
 }
 
@@ -76,12 +79,16 @@ ginnel_future* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options
 }
 
 ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const char* peer, const char* channel,
-                                  const void* data, size_t size, int64_t ttl_ms, const char* id) {
+                                  const void* data, size_t size,
+                                  const ginnel_outbox_send_options* options) {
+  ginnel_outbox_send_options known{};
+  ginnel::OutboxSendOptions converted;
   return start_future(
-      outbox && peer && channel,
+      outbox && peer && channel && copy_with_headers(options, known, converted.headers),
       [&] {
-        return outbox->outbox.send(peer, channel, to_span(data, size), to_ttl(ttl_ms),
-                                   text_or_empty(id));
+        converted.ttl = to_ttl(known.ttl_ms);
+        converted.id = text_or_empty(known.id);
+        return outbox->outbox.send(peer, channel, to_span(data, size), converted);
       },
       present_text);
 }

@@ -83,16 +83,24 @@ Client::Client(std::shared_ptr<Executor> executor, Executor::Task transmit)
       calls_(std::make_shared<CallTable>(executor_, out_)) {}
 
 Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
-                                 std::string_view channel, ConstBytes data, Nanoseconds timeout) {
+                                 std::string_view channel, ConstBytes data,
+                                 const SendOptions& options) {
   if (auto error = check_message(peer, channel, data.size())) return Fail(*std::move(error));
   if (is_any_target(peer)) {
     return Fail(executor_->explain({Errc::kUsage,
                                     "only a request or an acknowledged message can go to @any",
                                     Remedy::kSendAcknowledged}));
   }
+  std::string headers;
+  if (!options.headers.empty()) {
+    auto block = to_header_block(options.headers, data.size());
+    if (!block) return Fail(block.error());
+    headers = *std::move(block);
+  }
+  const Nanoseconds timeout = options.timeout;
   Result<void, Error> result;
   const auto attempt = [&] {
-    result = out_->send(kind, peer, channel, data);
+    result = out_->send(kind, peer, channel, data, headers);
     return result || result.error().code != Errc::kWouldBlock;
   };
   // Handlers must not run here, because the caller may hold a mutex that they take.
@@ -104,8 +112,8 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
 }
 
 void Client::send_acked(const std::vector<std::string>& peers, std::string_view channel,
-                        ConstBytes data, Nanoseconds timeout, std::function<void(AckResult)> done,
-                        const CancelToken& token) {
+                        ConstBytes data, Nanoseconds timeout, const std::string& headers,
+                        std::function<void(AckResult)> done, const CancelToken& token) {
   if (peers.empty()) return done({});
   const auto state = std::make_shared<AckedResults>();
   state->results.resize(peers.size());
@@ -115,13 +123,17 @@ void Client::send_acked(const std::vector<std::string>& peers, std::string_view 
   const broker::Payload payload = broker::make_payload(to_vector(data));
   std::vector<std::uint64_t> ids;
   for (std::size_t i = 0; i < peers.size(); ++i) {
-    ids.push_back(
-        start({0, broker::Call::Kind::kAcked, peers[i], std::string(channel), timeout, payload},
-              [state, i, peer = peers[i]](const broker::Completed& result) {
-                if (result.error) state->results[i] = Failed{peer, *result.error};
-                state->reached[i] = result.peer;
-                state->finish_one();
-              }));
+    ids.push_back(start({.kind = broker::Call::Kind::kAcked,
+                         .peer = peers[i],
+                         .channel = std::string(channel),
+                         .timeout = timeout,
+                         .data = payload,
+                         .headers = headers},
+                        [state, i, peer = peers[i]](const broker::Completed& result) {
+                          if (result.error) state->results[i] = Failed{peer, *result.error};
+                          state->reached[i] = result.peer;
+                          state->finish_one();
+                        }));
   }
   token->on_cancel([calls = calls_, ids = std::move(ids)] {
     for (const std::uint64_t id : ids) calls->cancel(id);
@@ -318,6 +330,7 @@ void Client::handle(broker::Notification notification) {
           out_->handle(value);
         } else if constexpr (std::same_as<Type, broker::Deliver> ||
                              std::same_as<Type, broker::Missed> ||
+                             std::same_as<Type, broker::Abandoned> ||
                              std::same_as<Type, broker::Retract>) {
           in_->handle(std::move(value));
         } else if constexpr (std::same_as<Type, broker::StreamNotification>) {
@@ -335,6 +348,7 @@ void Client::handle_disconnect(const Error& cause) {
   const Error reason = executor_->explain(cause);
   is_daemon_silent_ = false;
   out_->abort(reason);
+  in_->handle_disconnect();
   calls_->abort(reason);
   streams_->abort(reason);
   watches_->handle_disconnect(reason);

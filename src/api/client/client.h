@@ -27,10 +27,10 @@ class Client {
   // --- Application threads
 
   Result<void, Error> send(SendQueue::Kind kind, std::string_view peer, std::string_view channel,
-                           ConstBytes data, Nanoseconds timeout);
+                           ConstBytes data, const SendOptions& options);
   void send_acked(const std::vector<std::string>& peers, std::string_view channel, ConstBytes data,
-                  Nanoseconds timeout, std::function<void(AckResult)> done,
-                  const CancelToken& token);
+                  Nanoseconds timeout, const std::string& headers,
+                  std::function<void(AckResult)> done, const CancelToken& token);
   // Returns the number of the call, or 0 if it is invalid.
   std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});
   // Like start(), if only the data of the result matters.

@@ -9,8 +9,8 @@ constexpr std::size_t kInboxBatchMessages = 512;
 // A sender may keep this many labels even if others have used up kLabelsMax.
 constexpr std::ptrdiff_t kGuaranteedLabels = 64;
 
-wire::Reply to_reply(const std::optional<Error>& error, ConstBytes data) {
-  if (!error) return {wire::ReplyCode::kOk, data};
+wire::Reply to_reply(const std::optional<Error>& error, ConstBytes data, std::string_view headers) {
+  if (!error) return {.data = data, .headers = headers};
   switch (error->code) {
     case Errc::kNotServed: return {wire::ReplyCode::kNotServed};
     case Errc::kRefused: return {wire::ReplyCode::kOverloaded};
@@ -33,6 +33,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     ++totals_->unsettled;
   }
   ~Incoming() {
+    if (caller) callers_->remove(delivery.delivery, *caller);
     if (is_answered_) return;
     if (totals_->is_closed && !delivery.is_call)
       totals_->unhandled += wire::count_messages(rest_) + declined_;
@@ -41,11 +42,19 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     --totals_->unsettled;
   }
 
+  void watch_caller(std::shared_ptr<CallerTable> callers) {
+    callers_ = std::move(callers);
+    caller = callers_->add(delivery.delivery, delivery.deadline);
+  }
+
   // --- Handler thread, or an inbox that holds the queue's mutex
 
   ConstBytes rest() const { return rest_; }
   bool has_next() const { return delivery.is_call ? handled_ == 0 : !rest_.empty(); }
   ConstBytes next() const { return delivery.is_call ? rest_ : wire::first_message(rest_); }
+  std::string_view next_headers() const {
+    return delivery.is_call ? delivery.headers : wire::first_headers(rest_);
+  }
   std::uint32_t next_index() const { return handled_; }
   void shed() { forced_outcome_ = broker::Settle::Outcome::kShed; }
   void abort_last() {
@@ -91,7 +100,8 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
   const broker::Deliver delivery;
   const Instant arrived_at;
-  bool is_retracted = false;  // guarded by the queue's mutex
+  bool is_retracted = false;             // guarded by the queue's mutex
+  std::shared_ptr<RemoteCaller> caller;  // of a request
 
  private:
   broker::Settle::Outcome outcome() const {
@@ -107,6 +117,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
   const std::shared_ptr<SendQueue> out_;
   const std::shared_ptr<Totals> totals_;
+  std::shared_ptr<CallerTable> callers_;
   const std::uint64_t connection_ = out_->connection();
   ConstBytes rest_ = delivery.data();
   std::uint32_t handled_ = 0;
@@ -135,10 +146,16 @@ class ReceiveQueue::RunningRequest {
     subscriber_->shedder.finish(queue_->executor_->now(), request_.admission);
     queue_->schedule(lock, subscriber_);
   }
-  Result<void, Error> reply(const std::optional<Error>& error, ConstBytes data) {
-    // To the requester, a handler that gives up at the deadline is a timeout.
-    if (error && request_.admission.deadline <= queue_->executor_->now()) return {};
-    return request_.incoming->reply(to_reply(error, data));
+  Result<void, Error> reply(const std::optional<Error>& error, ConstBytes data,
+                            const Headers& headers) {
+    RemoteCaller& caller = *request_.incoming->caller;
+    // A handler that gives up with its caller has not failed. To the requester, that is a timeout.
+    if (error && caller.has_given_up()) return {};
+    const auto block = to_header_block(headers, data.size());
+    if (!block) return Fail(block.error());
+    auto queued = request_.incoming->reply(to_reply(error, data, *block));
+    if (queued) caller.finish();
+    return queued;
   }
 
  private:
@@ -217,6 +234,7 @@ void ReceiveQueue::handle(broker::Deliver delivery) {
   const auto it = subscribers_.find(incoming->delivery.subscription);
   if (it == subscribers_.end() || totals_->is_closed) return;
   const auto subscriber = it->second;
+  if (subscriber->topic.is_requests()) incoming->watch_caller(callers_);
   subscriber->queues[incoming->delivery.from].push_back(incoming);
   schedule(lock, subscriber);
 }
@@ -266,7 +284,7 @@ std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& su
   while (!subscriber.queues.empty() && subscriber.shedder.has_capacity(now)) {
     const auto incoming = subscriber.next_queue().front();
     subscriber.pop();
-    if (incoming->is_retracted) continue;
+    if (incoming->is_retracted || incoming->caller->is_withdrawn()) continue;
     const auto admission = subscriber.shedder.admit(
         now, {incoming->arrived_at, incoming->delivery.deadline, !subscriber.queues.empty(),
               out_->reply_delay(now, incoming->delivery)});
@@ -350,7 +368,8 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
   do {
     const HandlerResult result = subscriber.listener->call(
         Message(delivery.from, delivery.from_name, delivery.channel, incoming->next(), &defer,
-                delivery.is_call, delivery.durable.id, delivery.durable.deliveries + 1));
+                delivery.is_call, delivery.durable.id, delivery.durable.deliveries + 1,
+                incoming->next_headers()));
     if (result == HandlerResult::kCanceled) return true;
     if (result == HandlerResult::kThrew) defer().fail();
     incoming->advance();
@@ -382,11 +401,8 @@ std::optional<Request> ReceiveQueue::take_request(const std::shared_ptr<Subscrib
   const broker::Deliver& delivery = admitted->incoming->delivery;
   const auto running = std::make_shared<RunningRequest>(shared_from_this(), subscriber, *admitted);
   return Request(Message::owning(delivery.from, delivery.from_name, delivery.channel,
-                                 to_vector(delivery.data())),
-                 std::bind_front(&RunningRequest::reply, running),
-                 [executor = executor_, deadline = delivery.deadline] {
-                   return std::max(deadline - executor->now(), 0ns);
-                 });
+                                 to_vector(delivery.data()), delivery.headers),
+                 std::bind_front(&RunningRequest::reply, running), admitted->incoming->caller);
 }
 
 // --- Inboxes
@@ -466,18 +482,25 @@ class ReceiveQueue::InboxImpl final : public Inbox {
                 {},
                 {},
                 first.durable.deliveries + 1};
-    const auto append = [&](ConstBytes message) {
+    std::size_t header_bytes = 0;
+    const auto append = [&](ConstBytes message, std::string_view headers) {
+      if (!headers.empty()) {
+        header_bytes += headers.size();
+        batch.headers.resize(batch.ends.size());
+        batch.headers.push_back(wire::decode_headers(headers));
+      }
       batch.data.insert(batch.data.end(), message.begin(), message.end());
       batch.ends.push_back(static_cast<std::uint32_t>(batch.data.size()));
     };
     const auto fits = [&](ConstBytes rest) {
       return batch.ends.empty() ||
              (!has_deferred_ && batch.ends.size() < kInboxBatchMessages &&
-              batch.data.size() + wire::first_message(rest).size() <= kInboxBatchBytes);
+              header_bytes + batch.data.size() + wire::first_message(rest).size() <=
+                  kInboxBatchBytes);
     };
     if (first.is_call) {
       taken_.push_back(deliveries.front());
-      append(first.data());
+      append(first.data(), first.headers);
     }
     for (const auto& incoming : deliveries) {
       ConstBytes rest = incoming->rest();
@@ -486,10 +509,11 @@ class ReceiveQueue::InboxImpl final : public Inbox {
         break;
       taken_.push_back(incoming);
       for (; !rest.empty() && fits(rest); wire::pop_message(rest))
-        append(wire::first_message(rest));
+        append(wire::first_message(rest), wire::first_headers(rest));
       if (!rest.empty()) break;
     }
     taken_messages_ = batch.ends.size();
+    if (!batch.headers.empty()) batch.headers.resize(taken_messages_);
     return batch;
   }
 

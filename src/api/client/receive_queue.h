@@ -9,6 +9,7 @@
 #include <list>
 #include <set>
 
+#include "api/client/caller.h"
 #include "api/client/load_shedder.h"
 #include "api/client/send_queue.h"
 
@@ -28,6 +29,9 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   void handle(broker::Deliver delivery);
   void handle(const broker::Retract& retract);
   void handle(const broker::Missed& missed);
+  void handle(broker::Abandoned abandoned) { callers_->cancel(abandoned.delivery); }
+  // No reply can reach the callers of the requests that have arrived so far.
+  void handle_disconnect() { callers_->cancel_all(); }
 
   // Asks the node for no further deliveries of this kind. Those on their way are still handled.
   void withdraw(broker::Topic::Kind kind);
@@ -88,6 +92,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   const std::shared_ptr<Executor> executor_;
   const std::shared_ptr<SendQueue> out_;
   const std::shared_ptr<Totals> totals_ = std::make_shared<Totals>();  // deliveries may outlive us
+  const std::shared_ptr<CallerTable> callers_ = std::make_shared<CallerTable>(executor_);
 
   std::mutex mutex_;  // guards the members below; may be held while calling out_
   std::map<std::uint64_t, std::shared_ptr<Subscriber>> subscribers_;

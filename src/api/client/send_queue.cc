@@ -2,6 +2,23 @@
 
 namespace ginnel::api {
 
+Result<std::string, Error> to_header_block(const Headers& headers, std::size_t data_bytes) {
+  if (headers.empty()) return std::string();
+  for (const auto& [name, value] : headers) {
+    if (wire::is_valid_header(name, value)) continue;
+    if (wire::is_valid_header(name, {}))
+      return Fail(Error{Errc::kUsage, "the header " + name + " has a control character", ""});
+    return Fail(Error{Errc::kUsage, "a header name must be 1 to 255 printable ASCII characters",
+                      "spaces and colons are not allowed"});
+  }
+  std::string block = wire::encode_headers(headers);
+  if (headers.size() > wire::kHeadersMax || block.size() > wire::kHeaderBlockBytesMax)
+    return Fail(Error{Errc::kTooLarge, "more than 128 headers, or more than 16 KiB of them", ""});
+  if (block.size() + data_bytes > wire::kMessageBytesMax)
+    return Fail(Error{Errc::kTooLarge, "the message and its headers exceed 16 MiB", ""});
+  return block;
+}
+
 Result<SendQueue::Guard, Error> SendQueue::lock_if_open() {
   if (executor_->is_forked()) return Fail(node_closed_error());
   Guard lock(mutex_);
@@ -23,13 +40,13 @@ void SendQueue::wake(Guard& lock) {
 // --- Messages
 
 Result<void, Error> SendQueue::send(Kind kind, std::string_view peer, std::string_view channel,
-                                    ConstBytes data) {
+                                    ConstBytes data, std::string_view headers) {
   auto lock = lock_if_open();
   if (!lock) return Fail(lock.error());
-  const std::size_t size = wire::kLengthPrefixBytes + data.size();
+  const std::size_t size = wire::batched_size(data.size(), headers);
   const auto window = find_window(kind, peer, channel);
   if (!fits(window, size)) return Fail(block(window, size));
-  wire::append_message(batch_for(window, size), data);
+  wire::append_message(batch_for(window, size), data, headers);
   wake(*lock);
   return {};
 }
@@ -41,13 +58,19 @@ Result<void, Error> SendQueue::reply(const broker::Deliver& request, std::uint64
   if (executor_->is_forked()) return Fail(node_closed_error());
   if (is_success && reply.data.size() > wire::kMessageBytesMax)
     return Fail(Error{Errc::kTooLarge, "reply exceeds 16 MiB", ""});
+  // Compatibility with 0.3: the requester would take such a reply for a failure.
+  if (!reply.headers.empty() && !request.accepts_headers) {
+    return Fail(Error{Errc::kVersion,
+                      "the requester runs release 0.3, which cannot receive headers",
+                      "upgrade that node, or reply without headers"});
+  }
   Guard lock(mutex_);
   if (error_) return Fail(*error_);
   if (connection != connection_)
     return Fail(Error{Errc::kClosed, "the daemon has restarted since the request arrived", ""});
   const auto window = find_window(Kind::kReply, request.from.text(), request.channel);
   window->second.peer = request.from;
-  const std::size_t size = 1 + reply.data.size();
+  const std::size_t size = 1 + reply.headers.size() + reply.data.size();
   if (is_success && !fits(window, size)) return Fail(block(window, size));
   add_batch(window, broker::make_payload(wire::encode_reply(reply)), request.delivery);
   window->second.replies_queued_at.push_back(executor_->now());
@@ -128,7 +151,8 @@ Result<void, Error> SendQueue::call(broker::Call command) {
   auto lock = lock_if_open();
   if (!lock) return Fail(lock.error());
   if (command.sends_record()) {
-    const std::size_t cost = command.data->size() + broker::kCallOverheadBytes;
+    const std::size_t cost =
+        command.data->size() + command.headers.size() + broker::kCallOverheadBytes;
     const auto window = find_window(kCallKind, command.peer, command.channel);
     if (!fits(window, cost)) return Fail(block(window, cost));
     charge(window, cost);
@@ -215,9 +239,10 @@ void SendQueue::unblock(Guard& lock) {
 void SendQueue::handle(const broker::Undelivered& report) {
   Failures added;
   ConstBytes rest = *report.batch;
-  while (const auto message = wire::pop_message(rest)) {
+  for (ConstBytes start = rest; wire::pop_message(rest); start = rest) {
     ++added.count;
-    if (!undelivered_.post(1 + message->size() / 1024, report, *message)) ++added.unreported;
+    if (!undelivered_.post(1 + (start.size() - rest.size()) / 1024, report, start))
+      ++added.unreported;
   }
   const Guard lock(mutex_);
   failed_ += added.count;

@@ -12,6 +12,9 @@
 
 namespace ginnel::api {
 
+// Returns the header block for a message with this much data. Errors: kUsage, kTooLarge.
+Result<std::string, Error> to_header_block(const Headers& headers, std::size_t data_bytes);
+
 class SendQueue {
  public:
   using Kind = broker::Send::Kind;
@@ -24,7 +27,7 @@ class SendQueue {
 
   // Errors: kWouldBlock, or the reason for abort().
   Result<void, Error> send(Kind kind, std::string_view peer, std::string_view channel,
-                           ConstBytes data);
+                           ConstBytes data, std::string_view headers = {});
   // `connection` is the one on which the request arrived.
   Result<void, Error> reply(const broker::Deliver& request, std::uint64_t connection,
                             const wire::Reply& reply);
@@ -57,7 +60,7 @@ class SendQueue {
   };
   // Returns those since the last flush().
   Failures failures() const;
-  // Each event is a report and one message of its batch.
+  // Each event is a report, and the part of its batch that starts with one message.
   ListenerList<broker::Undelivered, ConstBytes>& undelivered() { return undelivered_; }
   ListenerList<Id, std::string>& writable() { return writable_; }
 

@@ -28,8 +28,8 @@ class RandomApplication {
   }
   void destroy_node_inside(OuterCall call) {
     using Reply = Future<Result<Message, Error>>;
-    auto reply =
-        std::make_unique<Reply>(node_->request("hub", "unserved", "", 1h, IfUnserved::kWait));
+    auto reply = std::make_unique<Reply>(
+        node_->request("hub", "unserved", "", 1h, {.if_unserved = IfUnserved::kWait}));
     (void)node_->send("hub", "unserved", "keeps flush() waiting");
     node_->post([&] {
       reply.reset();

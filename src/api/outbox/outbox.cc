@@ -29,7 +29,7 @@ Result<std::vector<DeadLetter>, Error> list_dead_letters(outbox::Storage& storag
   storage.scan_dead_letters([&](outbox::Entry entry) {
     if (out.size() == limit) return false;
     out.push_back({entry.id, entry.to.peer, entry.to.channel, std::move(entry.data),
-                   entry.deliveries, entry.reason});
+                   entry.deliveries, entry.reason, wire::decode_headers(entry.headers)});
     return true;
   });
   if (storage.failure()) return Fail(*storage.failure());
@@ -84,16 +84,16 @@ Outbox& Outbox::operator=(Outbox&& other) noexcept {
 }
 
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
-                                        std::span<const std::byte> data, Ttl ttl,
-                                        std::string_view id) {
+                                        std::span<const std::byte> data,
+                                        const OutboxSendOptions& options) {
   return api::start_call<std::string>(worker_.get(), [&](auto done, const auto&) {
-    worker_->submit(peer, channel, data, ttl, id, std::move(done));
+    worker_->submit(peer, channel, data, options, std::move(done));
   });
 }
 
 Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
-                                        std::string_view text, Ttl ttl, std::string_view id) {
-  return send(peer, channel, bytes_of(text), ttl, id);
+                                        std::string_view text, const OutboxSendOptions& options) {
+  return send(peer, channel, bytes_of(text), options);
 }
 
 Future<Result<std::vector<DeadLetter>, Error>> Outbox::dead_letters(

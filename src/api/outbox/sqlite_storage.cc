@@ -6,7 +6,10 @@
 namespace ginnel::outbox {
 namespace {
 
+// Compatibility with 0.3: it opens only version 2, so a file keeps that until it must store
+// headers.
 constexpr const char* kSchemaVersion = "2";
+constexpr const char* kSchemaVersionWithHeaders = "3";
 constexpr const char* kApplicationId = "1196314434";  // "GNOB"
 // The journal keeps this much disk space, so that messages can be removed when the disk is full.
 constexpr std::size_t kJournalReserveBytes = std::size_t{1} << 20;
@@ -28,9 +31,10 @@ std::int64_t checksum(std::initializer_list<std::int64_t> numbers,
 }
 
 std::int64_t checksum(const Entry& entry) {
-  return checksum(
+  const std::int64_t sum = checksum(
       {entry.sequence, entry.expires.count()},
       {bytes_of(entry.to.peer), bytes_of(entry.to.channel), bytes_of(entry.id), entry.data});
+  return entry.headers.empty() ? sum : checksum({sum}, {bytes_of(entry.headers)});
 }
 
 // The file appears atomically, so an empty one is evidence of damage.
@@ -89,9 +93,11 @@ Result<void, Error> SqliteStorage::recover() {
   const std::string version = db_.execute("PRAGMA user_version");
   if (!db_.ok()) return Fail(database_error("open"));
   if (application != kApplicationId) return Fail(corrupt_error());
-  if (version != kSchemaVersion) {
+  has_header_columns_ = version == kSchemaVersionWithHeaders;
+  if (version != kSchemaVersion && !has_header_columns_) {
     return Fail(Error{Errc::kVersion,
-                      path_.string() + " has schema version " + version + ", not " + kSchemaVersion,
+                      path_.string() + " has schema version " + version + ", not " +
+                          kSchemaVersion + " or " + kSchemaVersionWithHeaders,
                       "drain it with the version of ginnel that wrote it"});
   }
   db_.execute("PRAGMA journal_mode = PERSIST");
@@ -149,17 +155,36 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
     --usage.messages;
     usage.bytes -= cost;
   }
+  const bool had_header_columns = has_header_columns_;
   for (const Entry& entry : added) {
-    db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?)",
-                {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel),
-                 bytes_of(entry.id), entry.expires.count(), checksum(entry), entry.data});
+    if (!entry.headers.empty() && !has_header_columns_) add_header_columns();
+    const ConstBytes peer = bytes_of(entry.to.peer), channel = bytes_of(entry.to.channel);
+    if (has_header_columns_) {
+      db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?, ?)",
+                  {entry.sequence, peer, channel, bytes_of(entry.id), entry.expires.count(),
+                   checksum(entry), entry.data, bytes_of(entry.headers)});
+    } else {
+      db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?)",
+                  {entry.sequence, peer, channel, bytes_of(entry.id), entry.expires.count(),
+                   checksum(entry), entry.data});
+    }
     ++usage.messages;
     usage.bytes += entry.cost();
   }
   db_.execute(
       "REPLACE INTO clock (rowid, age, wall, checksum) VALUES (1, ?, ?, ?)",
       {clock.age.count(), clock.wall.count(), checksum({clock.age.count(), clock.wall.count()})});
-  return finish_transaction(usage);
+  auto finished = finish_transaction(usage);
+  if (!finished) has_header_columns_ = had_header_columns;
+  return finished;
+}
+
+// Part of the open transaction, so the version changes only if a message with headers is stored.
+void SqliteStorage::add_header_columns() {
+  db_.execute("ALTER TABLE messages ADD COLUMN headers BLOB");
+  db_.execute("ALTER TABLE dead_letters ADD COLUMN headers BLOB");
+  db_.execute(std::string("PRAGMA user_version = ") + kSchemaVersionWithHeaders);
+  has_header_columns_ = true;
 }
 
 Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& failed) {
@@ -173,8 +198,8 @@ Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& faile
       continue;
     }
     db_.execute(
-        "INSERT INTO dead_letters SELECT sequence, peer, channel, id, expires, checksum, ?, ?, "
-        "data FROM messages WHERE sequence = ?",
+        "INSERT INTO dead_letters SELECT sequence, peer, channel, id, expires, checksum, ?, ?, " +
+            payload_columns() + " FROM messages WHERE sequence = ?",
         {deliveries, bytes_of(state.reason), sequence});
     db_.execute("DELETE FROM messages WHERE sequence = ?", {sequence});
     if (!db_.ok() || !db_.has_changed_rows()) continue;
@@ -201,10 +226,9 @@ Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::strin
   if (failure_) return Fail(*failure_);
   db_.execute("BEGIN IMMEDIATE");
   for (const auto& [sequence, sum] : retried) {
-    db_.execute(
-        "INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', data "
-        "FROM dead_letters WHERE sequence = ?",
-        {kNever.count(), sum, sequence});
+    db_.execute("INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', " +
+                    payload_columns() + " FROM dead_letters WHERE sequence = ?",
+                {kNever.count(), sum, sequence});
     ++usage.messages;
   }
   db_.execute("DELETE FROM dead_letters WHERE id = ?", {bytes_of(id)});
@@ -256,7 +280,8 @@ void SqliteStorage::visit_rows(const Visitor& visit) {
                 .id = text(3),
                 .expires = Age(db_.integer(4)),
                 .deliveries = static_cast<std::uint32_t>(db_.integer(6)),
-                .reason = text(7)};
+                .reason = text(7),
+                .headers = has_header_columns_ ? text(9) : std::string()};
     if (db_.integer(5) != checksum(entry)) failure_ = corrupt_error();
     if (failure_ || !visit(std::move(entry))) return;
   }

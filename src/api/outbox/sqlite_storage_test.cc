@@ -80,5 +80,32 @@ TEST(SqliteStorage, FlippedBitIsReportedOrHarmless) {
   }
 }
 
+// Compatibility with 0.3: it opens only version 2.
+TEST(SqliteStorage, SchemaChangesOnlyWithTheFirstHeaders) {
+  const TemporaryFile file;
+  const auto version = [&] {
+    return store::SqliteConnection(file.path()).execute("PRAGMA user_version");
+  };
+  auto entries = sample_entries();
+  entries.back().headers = std::string("a\0x\0", 4);
+  ASSERT_TRUE(
+      SqliteStorage::open(file.path()).value()->commit(std::span(entries).first(58), {}, {}));
+  EXPECT_EQ(version(), "2");
+  {
+    const auto storage = SqliteStorage::open(file.path()).value();
+    ASSERT_TRUE(storage->commit(std::span(entries).last(2), {}, {}));
+    ASSERT_TRUE(storage->record_failures({{1, {1, "failed"}}, {60, {1, "failed"}}}));
+    ASSERT_TRUE(storage->release_dead_letters("60", DeadLetterAction::kRetry));
+  }
+  EXPECT_EQ(version(), "3");
+  const auto storage = SqliteStorage::open(file.path()).value();
+  std::size_t count = 0;
+  storage->scan({"bob", "c"}, 0, 0ms, [&](const Entry& entry) {
+    EXPECT_EQ(entry.headers, entries.at(++count).headers);
+    return true;
+  });
+  EXPECT_EQ(count, 59u);
+}
+
 }  // namespace
 }  // namespace ginnel::outbox

@@ -54,7 +54,9 @@ void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
 // --- Application threads
 
 void OutboxWorker::submit(std::string_view peer, std::string_view channel, ConstBytes data,
-                          Outbox::Ttl ttl, std::string_view id, Done done) {
+                          const OutboxSendOptions& options, Done done) {
+  const auto& ttl = options.ttl;
+  const std::string& id = options.id;
   if (executor_->is_forked()) return done(Fail(outbox_closed_error()));
   if (auto error = check_message(peer, channel, data.size())) return done(Fail(*std::move(error)));
   if (peer.empty()) return done(Fail(Error{Errc::kUsage, "the peer name is empty", ""}));
@@ -67,9 +69,12 @@ void OutboxWorker::submit(std::string_view peer, std::string_view channel, Const
     return done(Fail(Error{Errc::kUsage, "a message with a TTL needs an expiry handler",
                            "set on_expired when opening the outbox"}));
   }
+  auto headers = to_header_block(options.headers, data.size());
+  if (!headers) return done(Fail(headers.error()));
   outbox::Entry entry{.to = {std::string(peer), std::string(channel)},
                       .data = to_vector(data),
-                      .id = std::string(id)};
+                      .id = id,
+                      .headers = *std::move(headers)};
   std::unique_lock lock(mutex_);
   has_space_.wait(lock, [this] { return queued_bytes_ < kQueuedBytesMax; });
   if (is_closed_) {
@@ -238,7 +243,8 @@ void OutboxWorker::transmit(std::vector<outbox::Attempt>& burst) {
                    .data = broker::make_payload(std::move(entry.data)),
                    .durable = {std::move(entry.id), entry.deliveries, attempt.label, attempt.after,
                                attempt.is_tracked},
-                   .stall_timeout = attempt.stall_timeout},
+                   .stall_timeout = attempt.stall_timeout,
+                   .headers = std::move(entry.headers)},
                   [self = shared_from_this(), sequence = entry.sequence](broker::Completed result) {
                     self->add_result(sequence, {std::move(result.error), result.was_delivered,
                                                 result.is_rejected});
@@ -260,8 +266,9 @@ void OutboxWorker::report(const outbox::Expiry& expiry) {
   const outbox::Entry& entry = expiry.entry;
   const auto outcome = std::make_shared<Report>(shared_from_this(), entry.sequence);
   const auto defer = [&outcome] { return Delivery(outcome, 0); };
-  const HandlerResult result = on_expired_->call(
-      {entry.id, entry.to.peer, entry.to.channel, entry.data, expiry.error, defer});
+  const HandlerResult result =
+      on_expired_->call({entry.id, entry.to.peer, entry.to.channel, entry.data, expiry.error, defer,
+                         wire::decode_headers(entry.headers)});
   if (result != HandlerResult::kReturned) outcome->failed = true;
 }
 

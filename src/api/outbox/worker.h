@@ -29,8 +29,8 @@ class OutboxWorker final : public Backend::Dependent,
   // The thread keeps this object alive until close(). In a forked child, it is never destroyed.
   void start(std::unique_ptr<outbox::Storage> storage, Rng rng);
 
-  void submit(std::string_view peer, std::string_view channel, ConstBytes data, Outbox::Ttl ttl,
-              std::string_view id, Done done);
+  void submit(std::string_view peer, std::string_view channel, ConstBytes data,
+              const OutboxSendOptions& options, Done done);
   // Runs `work` on the worker thread, unless canceled first. `done` is like Done.
   template <class T>
   void call(auto work, ResultCallback<T> done, const CancelToken& token) {

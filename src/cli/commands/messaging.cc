@@ -86,12 +86,13 @@ Outcome send_from_member(Context& context, const Arguments& arguments, local_api
 class Sender {
  public:
   Sender(Context& context, const Arguments& arguments, Attachment& attachment,
-         std::optional<Nanoseconds> timeout)
+         std::optional<Nanoseconds> timeout, const Headers& headers)
       : context_(context),
         arguments_(arguments),
         attachment_(attachment),
         timeout_(timeout),
-        writer_(context, arguments, attachment, channel_, timeout) {}
+        acked_options_{.headers = headers},
+        writer_(context, arguments, attachment, channel_, timeout, headers) {}
 
   Outcome send_one(std::string_view data) {
     if (auto sent = send(data); !sent) return Fail(sent.error());
@@ -162,8 +163,8 @@ class Sender {
         failed_.push_back({peer, resolution->id.error()});
       }
     }
-    auto result = attachment_.node().send_acked(peers, channel_, bytes_of(data),
-                                                timeout_.value_or(kAckTimeoutDefault));
+    auto result = attachment_.node().send_acked(
+        peers, channel_, bytes_of(data), timeout_.value_or(kAckTimeoutDefault), acked_options_);
     if (auto waited = attachment_.await(result, daemon::kWaitNoticeDelay); !waited) return waited;
     if (!result.is_ready()) note_missing_subscribers();
     if (auto waited = attachment_.await(result); !waited) return waited;
@@ -222,6 +223,7 @@ class Sender {
   const Arguments& arguments_;
   Attachment& attachment_;
   const std::optional<Nanoseconds> timeout_;
+  const SendAckedOptions acked_options_;
   const std::vector<std::string> peers_ = recipient_names(arguments_);
   const std::string channel_ = arguments_.get("--channel", "default");
   const bool wants_ack_ = arguments_.has("--ack");
@@ -244,7 +246,7 @@ Result<void, Error> check_flags(const Arguments& arguments, DaemonKind kind) {
   for (const std::string_view flag : {"--udp", "--all"})
     if (kind == DaemonKind::kNode && arguments.has(flag))
       return Fail(unsupported(flag, kAMember, kANode));
-  for (const std::string_view flag : {"--ack", "--channel"})
+  for (const std::string_view flag : {"--ack", "--channel", "--header"})
     if (kind == DaemonKind::kGossip && arguments.has(flag))
       return Fail(unsupported(flag, kANode, kAMember));
   return {};
@@ -257,6 +259,8 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
   }
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
+  const auto headers = header_flags(arguments);
+  if (!headers) return Fail(headers.error());
   auto client = connect(context, arguments);
   if (!client) return Fail(client.error());
   if (*timeout) client->set_timeout(**timeout + kResponseMargin);
@@ -265,7 +269,7 @@ Outcome run_msg(Context& context, const Arguments& arguments) {
   if (kind == DaemonKind::kGossip) return send_from_member(context, arguments, *client);
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
-  Sender sender(context, arguments, *attachment, *timeout);
+  Sender sender(context, arguments, *attachment, *timeout, *headers);
   const std::string& data = arguments.positional.back();
   return data == "-" ? sender.send_lines() : sender.send_one(data);
 }
@@ -285,6 +289,7 @@ std::vector<Command> messaging_commands() {
                     "tail -f log | ginnel msg bob - --channel log"},
        .groups = {{.title = "Message",
                    .flags = {channel,
+                             kHeaderFlag,
                              {.name = "--ack",
                               .description = "wait until a subscriber has received it"},
                              {.name = "--timeout",

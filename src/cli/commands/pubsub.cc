@@ -16,9 +16,12 @@ namespace {
 Outcome run_pub(Context& context, const Arguments& arguments) {
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
+  const auto headers = header_flags(arguments);
+  if (!headers) return Fail(headers.error());
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
-  MessageWriter writer(context, arguments, *attachment, arguments.positional[0], *timeout);
+  MessageWriter writer(context, arguments, *attachment, arguments.positional[0], *timeout,
+                       *headers);
   int status = 0;
   const auto report_losses = [&] {
     for (Failed& loss : writer.take_losses()) {
@@ -160,7 +163,8 @@ std::vector<Command> pubsub_commands() {
                    .flags = {{.name = "--timeout",
                               .value = "S",
                               .description = "wait up to S seconds for a slow subscriber",
-                              .default_value = "forever"}}}},
+                              .default_value = "forever"},
+                             kHeaderFlag}}},
        .exits = {1, 3, 4, 6, 130},
        .run = run_pub,
        .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
@@ -181,7 +185,8 @@ std::vector<Command> pubsub_commands() {
        .exits = {1, 3, 4, 130},
        .run = run_sub,
        .notes = "Without --consume, it only observes: it takes no work from the programs that "
-                "consume the channel, and a durable message stays in its outbox."},
+                "consume the channel, and a durable message stays in its outbox. --json also "
+                "shows the headers."},
   };
 }
 

@@ -10,6 +10,7 @@
 #include "cli/attachment.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
+#include "cli/message_writer.h"
 #include "cli/reply_jobs.h"
 #include "crypto/base64.h"
 #include "io/clock.h"
@@ -43,13 +44,16 @@ Result<Message, Error> send_request(const Context& context, const Arguments& arg
                                     std::string_view data, Nanoseconds timeout) {
   const std::string& peer = arguments.positional[0];
   const std::string& channel = arguments.positional[1];
+  const auto headers = header_flags(arguments);
+  if (!headers) return Fail(headers.error());
   auto attachment = Attachment::open(context, arguments);
   if (!attachment) return Fail(attachment.error());
   if (const auto resolution = resolve_peer(context, arguments, peer))
     print_wait_reason(context, arguments, *resolution, timeout);
   const Instant deadline = io::now() + timeout;
   const auto attempt = [&](IfUnserved unserved) -> Result<Message, Error> {
-    auto result = attachment->node().request(peer, channel, data, deadline - io::now(), unserved);
+    auto result = attachment->node().request(peer, channel, data, deadline - io::now(),
+                                             {.if_unserved = unserved, .headers = *headers});
     if (auto waited = attachment->await(result); !waited) return Fail(waited.error());
     return result.get();
   };
@@ -187,7 +191,8 @@ std::vector<Command> request_commands() {
                    .flags = {{.name = "--timeout",
                               .value = "S",
                               .description = "give up after S seconds",
-                              .default_value = "10"}}}},
+                              .default_value = "10"},
+                             kHeaderFlag}}},
        .exits = {1, 3, 4, 5, 6, 130},
        .run = run_req},
       {.name = "reply",
@@ -207,7 +212,8 @@ std::vector<Command> request_commands() {
        .args_limit = kReplyArgsMax,
        .run = run_reply,
        .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "
-                "GINNEL_REMAINING, the seconds left to reply. If it fails, the requester gets its "
+                "GINNEL_REMAINING, the seconds left to reply. GINNEL_HEADERS has a line NAME:VALUE "
+                "for each header. If it fails, the requester gets its "
                 "exit status and the last 1 KiB of its standard error. On SIGTERM, running "
                 "commands are allowed to finish, except on a standalone gossip agent, where "
                 "GINNEL_FROM_ID is also empty."},

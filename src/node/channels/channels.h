@@ -44,8 +44,9 @@ inline constexpr std::size_t kChannelsMax = 64;
 // kChannelsMax more. A byte stream counts only until admit_stream().
 inline constexpr std::size_t kIncomingMax = kChannelsMax + 256;
 // Cancellations remembered for messages not yet at the head of their channel. Beyond this the
-// lowest ID is evicted, and its message is delivered after all.
-inline constexpr std::size_t kCancelledMax = 1024;
+// lowest ID is evicted, and its message is delivered after all. A program's window holds this many
+// calls, and it may cancel them all before the first one has arrived.
+inline constexpr std::size_t kCancelledMax = 16'384;
 // Window of the control stream. A hub that would exceed it sends a snapshot later instead.
 inline constexpr std::size_t kControlWindowBytes = std::size_t{1} << 20;
 // Extra control window for cancellations and resets, so that a large table transfer cannot displace
@@ -265,7 +266,7 @@ class Channels {
 
   // What must be dropped when it arrives.
   struct Tombstones {
-    std::set<std::uint64_t> messages;  // canceled; at most kCancelledMax
+    std::vector<std::uint64_t> messages;  // canceled, ascending; at most kCancelledMax
     // The first missing segment of each discarded stream. It is never acknowledged, so the sender
     // cannot take further data for delivered before it learns of the reset.
     std::map<std::uint32_t, kcp::Sn> streams;

@@ -131,7 +131,12 @@ void Channels::after_receive(Incoming& kcp_stream) {
 bool Channels::should_discard(const Incoming& kcp_stream) {
   const std::uint64_t id = kcp_stream.peek().header.message_id;
   if (id == 0 || kcp_stream.key->kind == KcpStreamKind::kReplies) return false;
-  return tombstones_ && tombstones_->messages.erase(id) > 0;
+  if (!tombstones_) return false;
+  auto& cancelled = tombstones_->messages;
+  const auto found = std::ranges::lower_bound(cancelled, id);
+  if (found == cancelled.end() || *found != id) return false;
+  cancelled.erase(found);
+  return true;
 }
 
 // A new stream on a channel implies that the previous one was reset, even if the reset has not
@@ -225,7 +230,8 @@ void Channels::cancel(std::uint64_t id) {
   invalidate_caches();
   auto& cancelled = tombstones().messages;
   if (cancelled.size() >= kCancelledMax) cancelled.erase(cancelled.begin());
-  cancelled.insert(id);
+  const auto next = std::ranges::lower_bound(cancelled, id);
+  if (next == cancelled.end() || *next != id) cancelled.insert(next, id);
   // If the message is not at the head of a stream, it is dropped when it gets there.
   for (Incoming* kcp_stream : incoming_channels()) {
     if (kcp_stream->is_ready() && kcp_stream->peek().header.message_id == id &&

@@ -29,7 +29,7 @@ struct AckCompleted {
   std::string peer_text;       // as given by the caller
   std::optional<Error> error;  // unset if an application received the message
   bool was_delivered = false;  // a handler had the message, despite the error
-  bool is_rejected = false;    // by the handler, permanently
+  bool is_rejected = false;    // permanently: by the handler, or because of its headers
 };
 // Messages that no application has confirmed.
 struct Undelivered {
@@ -55,12 +55,19 @@ struct RequestReady {
   Id from;
   std::string channel;
 };
+// The peer no longer waits for the reply to a request that an application may have taken.
+struct RequestCanceled {
+  Id from;
+  std::optional<std::uint64_t> id;          // unset for all of its requests
+  std::uint64_t last_arrival = UINT64_MAX;  // later ones are from the peer's next incarnation
+};
 // A request was answered or failed.
 struct RequestCompleted {
   std::uint64_t call = 0;
   Id peer;
   std::string peer_text;            // as given by the caller
   Result<ByteVector, Error> reply;  // kReplyFailed and kDenied come from the responder
+  std::string headers = {};         // of the reply, as a header block
 };
 // Identifies a stream. The initiator assigns the number.
 struct StreamId {
@@ -223,7 +230,7 @@ using EventVariant =
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
-                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished>;
+                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished, RequestCanceled>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -10,7 +10,7 @@ namespace {
 constexpr std::size_t kAwaitedPatternsMax = 1024;
 
 std::size_t held_cost(const IncomingRecord& record) {
-  return record.buffer->size() + wire::kRecordOverheadBytes;
+  return record.buffer->size() + record.headers.size() + wire::kRecordOverheadBytes;
 }
 
 // A call is rejected before its deadline, since a timeout would leave its outcome unknown.
@@ -156,7 +156,9 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
                        .durable = header.durable,
                        .buffer = buffer,
                        .data = record->payload,
-                       .arrival = ++arrivals_};
+                       .arrival = ++arrivals_,
+                       .headers = std::string(record->headers),
+                       .accepts_headers = session->hello.negotiated().is_current()};
     if (header.deadline_ms) out.deadline = channels.to_local(*header.deadline_ms);
     if (out.is_call() || !out.is_request()) return out;
   }
@@ -232,7 +234,12 @@ void MessageReceiver::review(Instant now) {
   if (!held_.empty()) review_later(now);
 }
 
+void MessageReceiver::handle_cancel(const Id& from, std::uint64_t id) {
+  if (!release({from, id})) emit(RequestCanceled{from, id});
+}
+
 void MessageReceiver::handle_peer_gone(const Id& peer) {
+  emit(RequestCanceled{peer, std::nullopt, arrivals_});
   for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;) {
     const auto& [key, held] = *it++;
     if (held.record.is_call() && !held.record.is_confirmed) (void)release(key);

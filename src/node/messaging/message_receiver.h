@@ -39,11 +39,13 @@ struct IncomingRecord {
   std::optional<Instant> deadline;  // set for a call
   wire::Durable durable = {};
   Payload buffer;
-  ConstBytes data;             // a suffix of `buffer`: a call's payload, or the unhandled messages
-  std::uint32_t handled = 0;   // messages before `data`
-  std::uint64_t arrival = 0;   // gives the order within a flow, also across restarts of the sender
-  std::uint32_t observed = 0;  // the leading messages of `data` that observers have seen, or kAll
-  bool is_confirmed = false;   // by an observer, so the sender expects no response
+  ConstBytes data;              // a suffix of `buffer`: a call's payload, or the unhandled messages
+  std::uint32_t handled = 0;    // messages before `data`
+  std::uint64_t arrival = 0;    // gives the order within a flow, also across restarts of the sender
+  std::uint32_t observed = 0;   // the leading messages of `data` that observers have seen, or kAll
+  bool is_confirmed = false;    // by an observer, so the sender expects no response
+  std::string headers = {};     // of a call, as a header block
+  bool accepts_headers = true;  // Compatibility with 0.3: false if the reply cannot have any
 
   bool is_call() const { return deadline.has_value(); }
   bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
@@ -96,10 +98,10 @@ class MessageReceiver : Component {
   // --- Node events
 
   void handle_arrived(Instant now, const Flow& flow);
-  void handle_cancel(const Id& from, std::uint64_t id) { (void)release({from, id}); }
+  void handle_cancel(const Id& from, std::uint64_t id);
   void handle_datagram(const Session& session, ConstBytes body);
   void handle_session_ready(const Session& session);
-  // Drops the held calls of a peer that no longer waits for them.
+  // Drops the held calls of a peer that no longer waits for them, and cancels its other requests.
   void handle_peer_gone(const Id& peer);
   // Rejects the held records of a peer that is no longer trusted.
   void handle_evicted(const Id& peer);

@@ -19,6 +19,12 @@ constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
 
 Payload copy_payload(ConstBytes data) { return std::make_shared<ByteVector>(to_vector(data)); }
 
+bool carries_headers(const Outgoing& record) {
+  if (record.is_call()) return !record.headers.empty();
+  if (record.kind != Outgoing::Kind::kReply) return wire::has_headers(*record.payload);
+  return !wire::parse_reply(*record.payload).headers.empty();
+}
+
 // If the path is the bottleneck, every request would otherwise leave just before its deadline. One
 // that has spent half of its time behind others yields to those behind it.
 bool should_shed(Instant now, const OutgoingRecord& record, const Session* session,
@@ -234,12 +240,21 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
   Session* session = find(record.peer);
   Channels* channels = session ? channels_for(*session, record) : nullptr;
   if (!channels) return Fail(Channels::SendError::kWouldBlock);
+  // Compatibility with 0.3: it would drop a record with headers without a response. The KCP streams
+  // belong to one incarnation of the peer, so its version cannot change once they have the record.
+  const bool is_current = session->is_ready() && session->hello.negotiated().is_current();
+  if (!is_current && carries_headers(record)) {
+    if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
+    if (remove_unsupported(now, record)) return {};
+  }
   if (record.kind == Kind::kReply) {
     const auto sent = channels->send(record.key(), record.reply_to, {}, record.payload);
     if (sent) erase(record);
     return sent;
   }
-  wire::RecordHeader header{.is_transient = record.is_transient(), .durable = record.durable};
+  wire::RecordHeader header{.is_transient = record.is_transient(),
+                            .durable = record.durable,
+                            .has_headers = !record.headers.empty()};
   if (record.is_call()) {
     // The receiver's view of our clock lags by one network delay, and its response takes another.
     const Nanoseconds timeout = std::min(record.deadline - now, kWireTimeoutMax);
@@ -250,12 +265,42 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
   std::array<std::byte, wire::RecordHeader::kBytesMax> prefix;
   Writer w(prefix);
   encode(header, w);
-  const auto sent = channels->send(record.key(), record.id, w.written(), record.payload);
+  ByteVector long_prefix;
+  if (header.has_headers)
+    wire::append_headers(long_prefix = to_vector(w.written()), record.headers);
+  const auto sent = channels->send(
+      record.key(), record.id,
+      header.has_headers ? ConstBytes(long_prefix) : ConstBytes(w.written()), record.payload);
   if (!sent) return sent;
   record.is_early = !session->is_ready();
   record.rejection.reset();
   table_.set_state(record, State::kSent);
   return {};
+}
+
+// Compatibility with 0.3: fails the messages that have headers. Returns false if others remain.
+bool MessageSender::remove_unsupported(Instant now, Record& record) {
+  const Error reason{Errc::kVersion,
+                     destination_name(record) + " runs release 0.3, which cannot receive headers",
+                     "upgrade that node, or send without headers"};
+  if (record.kind == Kind::kReply) {
+    erase(record);  // the requester was rolled back, and has forgotten the request
+    return true;
+  }
+  if (record.is_call()) {
+    should_resume_ = true;  // the next record may be waiting behind this one
+    handle_rejection(now, record, reason);
+    return true;
+  }
+  auto [refused, rest] = wire::partition_by_headers(*record.payload);
+  record.payload = std::make_shared<ByteVector>(std::move(refused));
+  if (rest.empty()) {
+    fail(record, reason, Fate::kNotHandled);
+    return true;
+  }
+  if (!record.is_reported) report(record, reason, Fate::kNotHandled);
+  record.payload = std::make_shared<ByteVector>(std::move(rest));
+  return false;
 }
 
 void MessageSender::send_to_self(Instant now, Record& record) {
@@ -269,7 +314,8 @@ void MessageSender::send_to_self(Instant now, Record& record) {
                       .durable = record.durable,
                       .buffer = record.payload,
                       .data = *record.payload,
-                      .arrival = record.id});
+                      .arrival = record.id,
+                      .headers = record.headers});
 }
 
 // Returns null if the record must wait. Uses the epoch from the hubs' records to open KCP streams
@@ -335,7 +381,7 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
 }
 
 void MessageSender::pump(Instant now) {
-  if (std::exchange(should_resume_, false)) resume(now);
+  while (std::exchange(should_resume_, false)) resume(now);
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();
 }

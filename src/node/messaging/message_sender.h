@@ -108,6 +108,7 @@ class MessageSender : Component {
   void queue_reply(Instant now, Record& record);
   void enqueue(Instant now, Record& record, const Id& peer);
   Result<void, Channels::SendError> transmit(Instant now, Record& record);
+  bool remove_unsupported(Instant now, Record& record);
   void send_to_self(Instant now, Record& record);
   Channels* channels_for(Session& session, const Record& record);
   void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }

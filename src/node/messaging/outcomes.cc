@@ -122,7 +122,8 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
   const std::string name = destination_name(*record);
   switch (reply.code) {
     case Code::kOk:
-      emit(RequestCompleted{record->call, from, record->peer_text, to_vector(reply.data)});
+      emit(RequestCompleted{record->call, from, record->peer_text, to_vector(reply.data),
+                            std::string(reply.headers)});
       count_answer(now, *record);
       return erase(*record);
     case Code::kNotServed:
@@ -159,8 +160,9 @@ void MessageSender::handle_rejection(Instant now, Record& record, const Error& r
 // Retries a call that found no listener, or fails it with its last rejection.
 void MessageSender::back_off(Instant now, Record& record) {
   const Errc code = record.rejection->code;
-  if (now >= record.retry_until || code == Errc::kDenied || code == Errc::kRefused)
-    return fail(record, *record.rejection);
+  const bool is_final = code == Errc::kDenied || code == Errc::kRefused ||
+                        (code == Errc::kVersion && !record.is_to_any());
+  if (now >= record.retry_until || is_final) return fail(record, *record.rejection);
   table_.set_state(record, State::kDetached);
   record.rejected_by.clear();
   // An attempt just before the deadline would turn a definite failure into a timeout.
@@ -281,7 +283,8 @@ void MessageSender::cancel(std::uint64_t call, const std::optional<Error>& reaso
   }
 }
 
-// Asks the receiver to drop the record if no application has taken it yet.
+// Asks the receiver to drop the record if no application has taken it yet, and otherwise to tell
+// the handler of a request.
 void MessageSender::withdraw(const Record& record) {
   if (record.state != State::kSent) return;
   if (record.peer == self_.id) return receiver_.handle_cancel(self_.id, record.id);
@@ -305,7 +308,11 @@ void MessageSender::handle_timeout(Instant now) {
 
 void MessageSender::handle_timer(Instant now, Record& record) {
   if (!record.is_call() || record.deadline <= now || record.state == State::kUnrouted) {
-    if (record.peer == self_.id) withdraw(record);  // other receivers know the deadline
+    // Other receivers know the deadline, so only a request's running handler has news to get.
+    // Compatibility with 0.3: it would not pass that on.
+    const Session* session = record.kind == Kind::kRequest ? find(record.peer) : nullptr;
+    if (record.peer == self_.id || (session && session->hello.negotiated().is_current()))
+      withdraw(record);
     return time_out(now, record);
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
@@ -385,6 +392,8 @@ void MessageSender::fail(Record& record, const Error& reason) {
 
 void MessageSender::fail(Record& record, const Error& reason, Fate fate) {
   if (record.kind == Kind::kAcked) {
+    // Compatibility with 0.3: an outbox that kept retrying would hold back all later messages.
+    record.is_rejected |= reason.code == Errc::kVersion && !record.headers.empty();
     emit(AckCompleted{record.call, record.peer, record.peer_text, reason, record.was_delivered,
                       record.is_rejected});
   } else if (record.kind == Kind::kRequest) {

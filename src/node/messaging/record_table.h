@@ -28,6 +28,7 @@ struct Outgoing {
   // Of the latest attempt. If the caller sets it, the record skips name resolution and needs an
   // existing session.
   Id peer = {};
+  std::string headers = {};  // of a call, as a header block
 
   static Outgoing reply(const IncomingRecord& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }

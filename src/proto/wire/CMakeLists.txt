@@ -2,8 +2,8 @@
 ginnel_module(framing SOURCES fields.cc frame.cc DEPS ginnel_base)
 
 ginnel_module(wire
-  SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fragment.cc hello.cc
-    identity.cc join.cc kcp_stream.cc lock.cc network_defaults.cc network_info.cc record.cc
+  SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fragment.cc headers.cc
+    hello.cc identity.cc join.cc kcp_stream.cc lock.cc network_defaults.cc network_info.cc record.cc
     shared_secret.cc signing.cc token.cc
   DEPS ginnel_base ginnel_crypto ginnel_framing
   TESTS control_message_test.cc datagram_test.cc fragment_test.cc frame_test.cc

@@ -63,7 +63,8 @@ struct GoAway {
   friend bool operator==(const GoAway&, const GoAway&) = default;
 };
 
-// Asks the receiver to discard a message that it has not yet delivered.
+// Asks the receiver to discard a message that it has not yet delivered, or to tell the handler of a
+// request that nobody waits for the reply.
 struct Cancel {
   static constexpr ControlType kControlType = ControlType::kCancel;
   static constexpr std::size_t kBytesMax = 8;

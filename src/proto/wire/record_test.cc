@@ -53,5 +53,55 @@ TEST(Record, InvalidReplyIsAFailure) {
   EXPECT_EQ(parse_reply(bytes_of("\x09")).code, ReplyCode::kFailed);
 }
 
+TEST(Record, HeadersHaveOneEncodingInBatchesCallsAndReplies) {
+  const std::string block = encode_headers({{"b", ""}, {"a", "1"}});
+  ByteVector batch;
+  append_message(batch, bytes_of("x"));
+  append_message(batch, bytes_of("y"), block);
+  EXPECT_EQ(to_hex(batch),
+            "0100000078"
+            "01000080"
+            "0700"
+            "61003100620000"
+            "79");
+  EXPECT_TRUE(is_valid_batch(batch));
+  EXPECT_EQ(first_headers(skip_messages(batch, 1)), block);
+
+  ByteVector call = to_bytes(RecordHeader{.deadline_ms = 1, .has_headers = true});
+  append_headers(call, block);
+  EXPECT_EQ(to_hex(call),
+            "050100000000"
+            "0700"
+            "61003100620000");
+  EXPECT_EQ(decode_headers(parse_record(call).value().headers), (Headers{{"a", "1"}, {"b", ""}}));
+
+  const ByteVector reply = encode_reply({.data = bytes_of("y"), .headers = block});
+  EXPECT_EQ(to_hex(reply),
+            "80"
+            "0700"
+            "61003100620000"
+            "79");
+  EXPECT_EQ(parse_reply(reply).code, ReplyCode::kOk);
+  EXPECT_EQ(find_header(parse_reply(reply).headers, "a"), "1");
+}
+
+TEST(Record, InvalidHeadersInvalidateTheirRecord) {
+  using namespace std::string_literals;
+  Headers many;
+  for (std::size_t i = 0; i <= kHeadersMax; ++i) many[std::to_string(i)];
+  for (const std::string& block :
+       {"a"s, "a\0x"s, "\0x\0"s, "a b\0x\0"s, "a:\0x\0"s, "a\0x\r\n\0"s, "b\0\0a\0\0"s,
+        "a\0\0a\0\0"s, encode_headers(many),
+        encode_headers({{"a", std::string(kHeaderBlockBytesMax - 2, 'x')}})}) {
+    ByteVector batch;
+    append_message(batch, {}, block);
+    EXPECT_FALSE(is_valid_batch(batch));
+    ByteVector call = to_bytes(RecordHeader{.deadline_ms = 1, .has_headers = true});
+    append_headers(call, block);
+    EXPECT_FALSE(parse_record(call));
+    EXPECT_EQ(parse_reply(encode_reply({.headers = block})).code, ReplyCode::kFailed);
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::wire

@@ -97,8 +97,9 @@ TEST_F(Conformance, MessagesOfAllSizesMakeARoundTripInOrder) {
     return std::string(i == 1000 ? 16 << 20 : static_cast<std::size_t>(i % 300),
                        static_cast<char>(i));
   };
-  const auto mirror = peer->on_message(
-      "order", [&](const Message& m) { peer->send(self_, "order", m.data(), kTimeout).value(); });
+  const auto mirror = peer->on_message("order", [&](const Message& m) {
+    peer->send(self_, "order", m.data(), {.timeout = kTimeout}).value();
+  });
   const auto check = node->on_message("order", [&](const Message& m) {
     EXPECT_EQ(m.from_name(), other_);
     EXPECT_TRUE(m.text() == text(counted_++));
@@ -108,7 +109,7 @@ TEST_F(Conformance, MessagesOfAllSizesMakeARoundTripInOrder) {
     if (i % 100 == 50) {
       node->send_acked({other_}, "order", std::as_bytes(std::span(message)), kTimeout).then({});
     } else {
-      node->send(other_, "order", message, kTimeout).value();
+      node->send(other_, "order", message, {.timeout = kTimeout}).value();
     }
   }
   EXPECT_TRUE(eventually([&] { return counted_ == 2000; }));
@@ -272,7 +273,9 @@ TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
     }));
     const auto writable =
         sender.on_writable([&](const Id&, std::string_view) { is_writable = true; });
-    while (sent < 1000 && code_of(sender.send(name, "bulk", chunk, 10ms)) != "E_TIMEOUT") ++sent;
+    while (sent < 1000 &&
+           code_of(sender.send(name, "bulk", chunk, {.timeout = 10ms})) != "E_TIMEOUT")
+      ++sent;
     EXPECT_LE(sent, 64);  // one window covers the whole way
     const auto responder = echo(*to, "other");
     EXPECT_EQ(code_of(await(sender.request(name, "other", "", kTimeout))), "ok");
@@ -341,7 +344,8 @@ TEST_F(Conformance, InvalidCallsReportTheirOwnError) {
 }
 
 TEST_F(Conformance, RequestToItself) {
-  auto waiting = node->request(self_, "self", "early", kTimeout, IfUnserved::kWait);
+  auto waiting =
+      node->request(self_, "self", "early", kTimeout, {.if_unserved = IfUnserved::kWait});
   EXPECT_EQ(code_of(node->request(self_, "self", "", 1h).get()), "E_NOT_SERVED");
   const auto responder = echo(*node, "self");
   EXPECT_EQ(waiting.get().value().text(), "early");
@@ -551,7 +555,8 @@ TEST_F(Stress, ManyThreadsUseAndCloseOneNode) {
   node->request(other_, "inner", "", kTimeout).get().value();
   for (std::size_t i = 0; i < sent.size(); ++i) {
     spawn([&, i] {
-      while (node->send(other_, "order", static_cast<char>(i) + std::to_string(sent[i]), 1s) &&
+      while (node->send(other_, "order", static_cast<char>(i) + std::to_string(sent[i]),
+                        {.timeout = 1s}) &&
              ++sent[i] % 10 != 0) {
       }
     });

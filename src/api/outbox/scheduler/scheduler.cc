@@ -216,10 +216,10 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
   if (!result.error) {
     settle(now, sequence, cost);
     retry.handle_finished(now, sequence);
-  } else if (!result.was_delivered) {
+  } else if (!result.was_delivered && !result.is_rejected) {
     retry.handle_undelivered(now, sequence, *result.error, rng_);
   } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
-    failed_[sequence] = {deliveries,
+    failed_[sequence] = {result.was_delivered ? deliveries : earlier_deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};
     retry.handle_finished(now, sequence);
   } else {

@@ -33,9 +33,10 @@ struct Entry {
   Age expires = kNever;
   std::uint32_t deliveries = 0;  // that have failed
   std::string reason = {};       // why it is a dead letter
+  std::string headers = {};      // a header block
 
   std::size_t cost() const {
-    return data.size() + to.peer.size() + to.channel.size() + kEntryOverheadBytes;
+    return data.size() + headers.size() + to.peer.size() + to.channel.size() + kEntryOverheadBytes;
   }
 };
 

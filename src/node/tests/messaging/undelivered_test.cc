@@ -251,5 +251,68 @@ TEST_F(UndeliveredTest, ShortOutageLosesNothing) {
   EXPECT_TRUE(texts().empty());
 }
 
+// Compatibility with 0.3.
+class HeadersToOldPeer : public UndeliveredTest {
+ protected:
+  void SetUp() override {
+    UndeliveredTest::SetUp();
+    start_peers();
+    alice_->node->sessions().find(bob_->node->self().id)->hello.set_negotiated({.version = 4});
+    bob_->messages.clear();
+  }
+  // Each character is a message, and the capitals have headers.
+  void submit(std::string_view messages) {
+    const auto batch = std::make_shared<ByteVector>();
+    for (const char& c : messages)
+      wire::append_message(*batch, bytes_of(std::string_view(&c, 1)), c < 'a' ? block_ : "");
+    alice_->node->messages().submit(wire_.now(),
+                                    {.peer_text = "bob", .channel = "chat", .payload = batch});
+  }
+
+  const std::string block_ = wire::encode_headers({{"traceparent", "00-1"}});
+};
+
+TEST_F(HeadersToOldPeer, FailExactlyTheirOwnMessages) {
+  for (const char* batch : {"aBc", "D", "e", "FG"}) submit(batch);
+  wire_.run(2s, [] { return false; });
+  std::string lost;
+  for (const Undelivered& report : undelivered()) {
+    EXPECT_EQ(report.error.code, Errc::kVersion);
+    EXPECT_FALSE(report.sent);
+    for (ConstBytes rest = *report.batch; !rest.empty(); wire::pop_message(rest)) {
+      EXPECT_EQ(wire::first_headers(rest), block_);
+      lost += as_string_view(wire::first_message(rest));
+    }
+  }
+  EXPECT_EQ(lost, "BDFG");
+  ASSERT_EQ(bob_->messages.size(), 2u);  // the first message of each batch
+  EXPECT_EQ(arrived("a") + arrived("e"), 2u);
+}
+
+TEST_F(HeadersToOldPeer, RejectADurableMessageWithoutADelivery) {
+  alice_->node->messages().submit(wire_.now(), {.kind = Outgoing::Kind::kAcked,
+                                                .call = 7,
+                                                .peer_text = "bob",
+                                                .channel = "chat",
+                                                .payload = std::make_shared<ByteVector>(),
+                                                .deadline = wire_.now() + 1h,
+                                                .durable = {"id"},
+                                                .headers = block_});
+  ASSERT_TRUE(wire_.run(1s, [&] { return !alice_->acks.empty(); }));
+  const AckCompleted& result = alice_->acks.front();
+  EXPECT_EQ(result.error->code, Errc::kVersion);
+  EXPECT_TRUE(result.is_rejected && !result.was_delivered);
+}
+
+TEST_F(HeadersToOldPeer, ArriveIfItIsUpgradedWhileTheyWait) {
+  bob_->node->receiver().stop(wire_.now());
+  wire_.run(1s, [] { return false; });
+  submit("A");
+  wire_.run(1s, [] { return false; });
+  restart_bob();
+  EXPECT_TRUE(wire_.run(20s, [&] { return arrived("A") == 1; }));
+  EXPECT_TRUE(undelivered().empty());
+}
+
 }  // namespace
 }  // namespace ginnel::node

@@ -82,9 +82,9 @@ void Worker::send(const Command& command) {
     record("done", id, result);
   };
   if (command.verb == "send") {
-    done(result_name(node_.send(command.target, command.channel, data, command.time)));
+    done(result_name(node_.send(command.target, command.channel, data, {.timeout = command.time})));
   } else if (command.verb == "publish") {
-    done(result_name(node_.publish(command.channel, data, command.time)));
+    done(result_name(node_.publish(command.channel, data, {.timeout = command.time})));
   } else if (command.verb == "send_master") {
     const auto failed = node_.send_acked({"@master"}, command.channel, data, command.time).get();
     done(failed.empty() ? "OK" : code_name(failed.front().error.code));
@@ -100,11 +100,12 @@ void Worker::send(const Command& command) {
     };
     node_
         .request(command.target, command.channel, data, command.time,
-                 command.verb == "request" ? IfUnserved::kFail : IfUnserved::kWait)
+                 {.if_unserved = command.verb == "request" ? IfUnserved::kFail : IfUnserved::kWait})
         .then(check_reply);
   } else if (command.verb == "send_durable") {
-    const Outbox::Ttl ttl = command.time.count() > 0 ? Outbox::Ttl(command.time) : std::nullopt;
-    outbox_->send(command.target, command.channel, data, ttl)
+    OutboxSendOptions options;
+    if (command.time.count() > 0) options.ttl = command.time;
+    outbox_->send(command.target, command.channel, data, options)
         .then([done](const Result<std::string, Error>& id) {
           done(id ? "OK " + *id : result_name(id));
         });
