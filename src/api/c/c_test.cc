@@ -81,6 +81,48 @@ TEST_F(CAbiTest, AcceptsLargerOptionsOnlyIfUnknownFieldsAreZero) {
   EXPECT_EQ(error_.code, GINNEL_E_USAGE);
 }
 
+// Each struct may be that of an older caller, down to the size alone, or of a newer one.
+template <class Struct>
+void expect_extensible(const auto& call) {
+  struct {
+    Struct known;
+    long unknown;
+  } given{};
+  const auto code_with_size = [&](std::size_t size) {
+    given.known.size = size;
+    return ginnel_await(call(&given.known), nullptr);
+  };
+  const int expected = ginnel_await(call(nullptr), nullptr);
+  EXPECT_NE(expected, GINNEL_E_USAGE);
+  EXPECT_EQ(code_with_size(sizeof given), expected);
+  std::memset(&given, 0xff, sizeof given);
+  EXPECT_EQ(code_with_size(sizeof(std::size_t)), expected);
+  EXPECT_EQ(code_with_size(0), GINNEL_E_USAGE);
+  given.known = {};
+  EXPECT_EQ(code_with_size(sizeof given), GINNEL_E_USAGE);
+}
+
+TEST_F(CAbiTest, OptionStructsCanGrow) {
+  options_.name = "solo";
+  options_.listen = "127.0.0.1:0";
+  ginnel_node* node = ginnel_await_node(ginnel_create(&options_), &error_);
+  ASSERT_NE(node, nullptr) << error_.text;
+  expect_extensible<ginnel_kv_write_options>(
+      [&](auto o) { return ginnel_kv_put(node, "k", "", 0, o); });
+  expect_extensible<ginnel_kv_read_options>([&](auto o) { return ginnel_kv_get(node, "k", o); });
+  expect_extensible<ginnel_kv_list_options>([&](auto o) { return ginnel_kv_list(node, "", o); });
+  expect_extensible<ginnel_outbox_options>([&](auto o) { return ginnel_outbox_open(node, o); });
+  expect_extensible<ginnel_invitation>([&](auto o) { return ginnel_admin_invite(node, o); });
+  expect_extensible<ginnel_admin_options>(
+      [&](auto o) { return ginnel_admin_revoke(node, "nobody", o); });
+  expect_extensible<ginnel_tag_changes>([&](auto o) { return ginnel_gossip_change_tags(node, o); });
+  expect_extensible<ginnel_endpoints_options>(
+      [&](auto o) { return ginnel_diagnostics_endpoints(node, "solo", o); });
+  expect_extensible<ginnel_lock_options>(
+      [&](auto o) { return ginnel_lock_acquire(node, "l", -1, o); });
+  ginnel_close(node);
+}
+
 TEST_F(CAbiTest, RejectsZeroSizedOptions) {
   options_.size = 0;
   EXPECT_EQ(ginnel_await_node(ginnel_join(&options_), &error_), nullptr);
