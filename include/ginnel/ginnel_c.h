@@ -243,6 +243,9 @@ GINNEL_EXPORT size_t ginnel_id(const ginnel_node* node, char* out, size_t size);
 GINNEL_EXPORT size_t ginnel_name(const ginnel_node* node, char* out, size_t size);
 /** Waits until the node has registered with a hub. After the timeout, fails with the reason. */
 GINNEL_EXPORT ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeout_ms);
+/** Waits until the other nodes know this node's subscriptions so far, so that ginnel_publish and
+ * GINNEL_ANY find them. Fails with GINNEL_E_TIMEOUT. See Node::wait_visible() in node.h. */
+GINNEL_EXPORT ginnel_future* ginnel_wait_visible(ginnel_node* node, int64_t timeout_ms);
 /** `state` is "online" (registered with a hub, or a hub itself), "offline" (no hub is reachable, or
  * an attached node has lost its daemon) or "revoked". */
 typedef void (*ginnel_connection_fn)(void* user, const char* state);

@@ -446,6 +446,16 @@ class GINNEL_EXPORT Node {
   /// Errors: after `timeout`, the reason that it has not, such as kHubUnreachable, kClock, kRevoked
   /// or kNotRunning; kClosed.
   Future<Result<void, Error>> wait_online(std::chrono::nanoseconds timeout);
+  /// Waits until the other nodes know this node's subscriptions so far, including those of
+  /// on_request(), on_stream() and listen(). If the access rules allow it, a publish() or a call to
+  /// kAnyResponder that another node starts afterward finds them.
+  ///
+  /// That holds for every node that is online with one of this node's hubs, or that connects to one
+  /// later. So that one node cannot block the call, it gives up on a node after 5 s, and on a hub
+  /// after 10 s if another one has confirmed. A hub of release 0.3 cannot confirm, and gets 1 s.
+  ///
+  /// Errors: kTimeout (the text says if this node is offline), kNotRunning, kClosed.
+  Future<Result<void, Error>> wait_visible(std::chrono::nanoseconds timeout);
   /// Blocks until stop(). Returns immediately inside a handler or if already stopped.
   void run();
   /// Makes run() return.

@@ -299,6 +299,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_wait_online": (P, [P, I64]),
     "ginnel_header": (T, [Strings, T]),
     "ginnel_send": (c.c_int, [P, T, T, T, S, c.POINTER(SendOptions), E]),
+    "ginnel_wait_visible": (P, [P, I64]),
     "ginnel_send_datagram": (P, [P, T, T, T, S]),
     "ginnel_max_datagram": (S, [P, T]),
     "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64, c.POINTER(SendAckedOptions)]),

@@ -232,6 +232,15 @@ class Node(NodeHandle):
         return Future(lib.ginnel_wait_online(self._checked_handle(), milliseconds(timeout)),
                       lambda result: not result.error, lambda error: error.code not in (Code.CLOSED, Code.CANCELLED))
 
+    @blocking
+    def wait_visible(self, timeout: float | None = None) -> Future[None]:
+        """Waits until the other nodes know this node's subscriptions so far, or fails with `Code.TIMEOUT`.
+
+        That includes those of `on_request()`, `on_stream()` and `listen()`. A `publish()` or a call to `"@any"` that
+        another node starts afterward finds them, unless that node is offline or has not responded for 5 seconds.
+        """
+        return Future(lib.ginnel_wait_visible(self._checked_handle(), milliseconds(timeout)), to_none)
+
     def admin(self, passphrase: str | None = None) -> Admin:
         """Returns the `Admin` calls. `passphrase` decrypts this node's admin key, if that is encrypted."""
         return Admin(self, passphrase)

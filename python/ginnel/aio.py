@@ -61,8 +61,8 @@ class Node:
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
     `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
 
-    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `request`, `send_acked`, `send_datagram`
-    and `master`.
+    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `wait_visible`, `request`, `send_acked`,
+    `send_datagram` and `master`.
     """
 
     create = _Factory(_node.Node.create)
@@ -71,6 +71,7 @@ class Node:
     attach = _Factory(_node.Node.attach)
 
     wait_online = awaitable(_node.Node.wait_online)
+    wait_visible = awaitable(_node.Node.wait_visible)
     request = awaitable(_node.Node.request)
     send_acked = awaitable(_node.Node.send_acked)
     send_datagram = awaitable(_node.Node.send_datagram)

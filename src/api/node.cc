@@ -338,6 +338,22 @@ Future<Result<void, Error>> Node::wait_online(std::chrono::nanoseconds timeout) 
   });
 }
 
+// The version is fixed first, so that later subscriptions do not prolong the wait.
+Future<Result<void, Error>> Node::wait_visible(std::chrono::nanoseconds timeout) {
+  return start_call<void>(impl_.get(), [&](const auto& done, const auto& token) {
+    api::Backend* const backend = impl_.get();
+    const Instant deadline = backend->executor()->deadline_after(timeout);
+    const auto await_version = [=](Result<ByteVector, Error> version) {
+      if (!version) return done(Fail(version.error()));
+      poll_broker(
+          *backend, {.kind = CallKind::kVisible, .data = broker::make_payload(*std::move(version))},
+          deadline - backend->executor()->now(), [](Errc code) { return code == Errc::kTimeout; },
+          api::discarding_value<ByteVector>(done), token);
+    };
+    backend->client().fetch({.kind = CallKind::kSubscriptionsVersion}, await_version, token);
+  });
+}
+
 void Node::run() {
   if (impl_) api::pin(impl_)->executor()->run();
 }

@@ -32,7 +32,7 @@ ginnel_module(node_routing
 # Finds peers and paths to them.
 ginnel_module(node_hubs
   SOURCES directory/directory_client.cc directory/entry_cache.cc directory/listings.cc
-    directory/subscriber_table.cc directory/watch_manager.cc
+    directory/subscriber_table.cc directory/visibility.cc directory/watch_manager.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
     hub_client/hub_certificate_fetcher.cc
     hub_client/hub_diagnosis.cc hub_client/hub_list.cc hub_client/hub_records.cc

@@ -552,6 +552,8 @@ void Node::handle_control(Instant now, Session& session, wire::ControlType type,
       return void(state_.out.parsed(hub_.directory().handle_watch(*session.id, body)));
     case ControlType::kProfile:
       return void(state_.out.parsed(hub_.directory().handle_profile(now, *session.id, body)));
+    case ControlType::kAnnounce:
+      return void(state_.out.parsed(hub_.directory().handle_announce(now, *session.id, body)));
     case ControlType::kDenied: return access_.handle_denied(now, session, body);
     case ControlType::kHealth: return health_.handle_report(session, body);
     case ControlType::kLinksRequest: return link_map_.handle_request(now, session);

@@ -33,6 +33,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kDenied: return;  // acl_fuzz.cc
     case ControlType::kDirectory: return void(directory::parse_update(body));
     case ControlType::kWatch: return void(directory::parse_watch(body));
+    case ControlType::kAnnounce: return void(directory::parse_announce(body));
     case ControlType::kProfile: return check_profile(body);
     case ControlType::kCancel: return check(parse<Cancel>(body), body);
     case ControlType::kMessageAck: return check(parse<MessageAck>(body), body);

@@ -96,6 +96,7 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
             "lock": lambda: node.lock("x"),
             "flush": node.flush,
             "wait_online": node.wait_online,
+            "wait_visible": node.wait_visible,
             "subscribers": lambda: node.diagnostics().subscribers("x"),
             "responders": lambda: node.diagnostics().responders("x"),
             "members": node.gossip().members,

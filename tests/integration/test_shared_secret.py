@@ -50,6 +50,16 @@ def check_network(hub, alice, bob):
     assert rejected.returncode == 1 and "E_SHARED_SECRET" in rejected.stderr
 
 
+def check_visibility(api, alice, bob):
+    with api.Node.attach(alice.dir) as publisher, api.Node.attach(bob.dir) as subscriber:
+        received = []
+        subscriber.on_message("news", lambda message: received.append(message.text))
+        subscriber.wait_visible(60)
+        publisher.publish("news", "hello")
+        publisher.flush(60)
+        assert received == ["hello"]
+
+
 def check_rotation(alice):
     before = json.loads(alice.call("key", "ls", "--json").stdout)
     rotated = alice.call("key", "rotate")
@@ -71,7 +81,7 @@ def check_wrong_secret(outsider):
     assert outsider.status()["hubs"][0]["state"] == "down"
 
 
-def test_network_with_a_shared_secret(ginnel, workdir):
+def test_network_with_a_shared_secret(api, ginnel, workdir):
     secret, other = (os.path.join(workdir, name) for name in ("net.secret", "other.secret"))
     for path in (secret, other):
         subprocess.run([ginnel, "key", "new", "-o", path], check=True)
@@ -82,6 +92,7 @@ def test_network_with_a_shared_secret(ginnel, workdir):
     alice, bob = (Node(ginnel, workdir, name, secret, hubs) for name in ("alice", "bob"))
     outsider = Node(ginnel, workdir, "outsider", other, hubs)
     check_network(hub, alice, bob)
+    check_visibility(api, alice, bob)
     check_rotation(alice)
     check_wrong_secret(outsider)
     for node in (outsider, bob, alice, hub):

@@ -3,6 +3,8 @@
 #include <ginnel/remedy.h>
 
 #include "api/broker/endpoints.h"
+#include "base/reader.h"
+#include "base/writer.h"
 #include "node/kv/kv_service.h"
 
 namespace ginnel::broker {
@@ -266,9 +268,27 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
     case Kind::kDelayedKvRead: return start_kv_call(now, session, call);
     case Kind::kQuery: return start_query(now, session, call);
     case Kind::kStatus: return start_status(now, session, call);
+    case Kind::kSubscriptionsVersion: {
+      ByteVector version(sizeof(std::uint64_t));
+      Writer(version).u64le(core_.subscriptions().version());
+      session.sink(Completed{.call = call.call, .data = std::move(version)});
+      break;
+    }
+    case Kind::kVisible: session.sink(check_visible(now, call)); break;
     case Kind::kCount: return false;
   }
   return true;
+}
+
+Completed Broker::check_visible(Instant now, const Call& call) const {
+  const node::Subscriptions& subscriptions = core_.subscriptions();
+  // A greater version is from before a restart of the daemon.
+  const std::uint64_t version = std::min(Reader(*call.data).u64le(), subscriptions.version());
+  if (subscriptions.is_visible(now, version)) return {call.call};
+  Error pending{Errc::kTimeout, "the hubs have not confirmed the subscriptions", ""};
+  if (const auto reason = offline_reason(core_))
+    pending.text += "; this node is offline: " + reason->text;
+  return {call.call, std::move(pending)};
 }
 
 Completed Broker::list_listeners(Instant now, const Call& call) const {

@@ -72,6 +72,7 @@ class Broker {
   bool admit(Session& session, const Call& call);
   bool start_kv_call(Instant now, Session& session, const Call& call);
   void start_call(Instant now, Session& session, const Call& call);
+  Completed check_visible(Instant now, const Call& call) const;
   Completed list_listeners(Instant now, const Call& call) const;
   bool reserve(std::size_t cost, std::size_t limit);
   void settle(std::uint64_t call);

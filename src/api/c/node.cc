@@ -164,6 +164,10 @@ ginnel_future* ginnel_wait_online(ginnel_node* node, int64_t timeout_ms) {
   return start_future(node, [&] { return node->node.wait_online(to_timeout(timeout_ms)); });
 }
 
+ginnel_future* ginnel_wait_visible(ginnel_node* node, int64_t timeout_ms) {
+  return start_future(node, [&] { return node->node.wait_visible(to_timeout(timeout_ms)); });
+}
+
 int ginnel_in_callback(const ginnel_node* node) { return node && node->node.in_handler(); }
 
 void ginnel_run(ginnel_node* node) {

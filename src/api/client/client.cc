@@ -143,7 +143,9 @@ void Client::send_acked(const std::vector<std::string>& peers, std::string_view 
 std::uint64_t Client::start(broker::Call call, CallTable::Done done, const CancelToken& token) {
   using Kind = broker::Call::Kind;
   std::optional<Error> error;
-  if (call.kind != Kind::kSync && call.kind != Kind::kOnline && call.kind != Kind::kStatus)
+  constexpr std::array kWithoutChannel{Kind::kSync, Kind::kOnline, Kind::kStatus,
+                                       Kind::kSubscriptionsVersion, Kind::kVisible};
+  if (std::ranges::count(kWithoutChannel, call.kind) == 0)
     error = check_arguments(call.peer, call.channel, call.data->size());
   if (!error && call.sends_record() && call.channel.ends_with('*'))
     error = prefix_destination_error();

@@ -124,6 +124,10 @@ class ChannelDirectory {
   };
   /// Replaces this node's list, in which a trailing `*` marks a prefix pattern.
   virtual void advertise(Instant now, const std::vector<KcpStreamKey>& channels) = 0;
+  /// Whether the hubs have confirmed that their nodes know list number `version`, or a later one.
+  /// The caller numbers the lists, and `latest` is the last one that it has advertised. Asks for
+  /// the confirmations if necessary, so call it again until it returns true.
+  virtual bool is_visible(Instant now, std::uint64_t version, std::uint64_t latest) = 0;
   /// Returns the other nodes that advertise `channel` or a matching pattern, unless they have left
   /// or have long been unreachable. Those without a clock conflict are in the Directory.
   virtual std::vector<Listener> listeners(const KcpStreamKey& channel) const = 0;

@@ -80,6 +80,7 @@ void DirectoryClient::activate(Instant now, const Id& hub) {
   if (std::exchange(view.epoch, epoch) != epoch) view.former_subscribers.clear();
   view.is_active = true;
   view.has_sent_profile = false;
+  view.visibility = {};
   view.held_synced.reset();
   watches_.start(now, hub);
 }
@@ -162,9 +163,11 @@ void DirectoryClient::read_own_directory(Instant now) {
   };
   for (;;) {
     views_.at(self_.id).watches.flush(0, send_watch);
-    if (!server.send_next(now, self_.id, receive)) return review(now);
+    if (!server.send_next(now, self_.id, receive)) break;
     handle_update(now, self_.id, update);
   }
+  server.handle_acknowledged(now, self_.id);
+  review(now);
 }
 
 // --- Coverage

@@ -4,6 +4,7 @@
 //
 //   directory_client.cc   hubs, coverage and the cache
 //   listings.cc           the items of a DIRECTORY message
+//   visibility.cc         waiting until the other nodes know this node's channels
 //
 // A hub is trusted only for liveness, relay indices and channels. Certificates prove identities,
 // and each node signs its own endpoints and member tags.
@@ -65,6 +66,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
 
   // --- ChannelDirectory
   void advertise(Instant now, const std::vector<KcpStreamKey>& channels) override;
+  bool is_visible(Instant now, std::uint64_t version, std::uint64_t latest) override;
   std::vector<Listener> listeners(const KcpStreamKey& channel) const override;
   Coverage coverage(Instant now, const KcpStreamKey& channel) override;
 
@@ -127,6 +129,10 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   void refresh_member(Instant now, const Id& id, bool has_left);
   // Returns the hub and the listing of the first that is online and complete.
   std::pair<Id, const Listing*> find_online(const Id& id) const;
+
+  // visibility.cc
+  void request_confirmation(Instant now, const Id& hub, std::uint64_t version);
+  void handle(Instant now, const Id& hub, const directory::Announced& announced);
 
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;

@@ -28,6 +28,15 @@ struct Listing {
   bool is_stale = false;  // not repeated since the hub's last Begin
 };
 
+// How far a hub has confirmed that its nodes know this node's channels. The numbers are those of
+// ChannelDirectory::is_visible(), or 0 for none.
+struct Visibility {
+  std::uint64_t requested = 0, confirmed = 0;  // equal unless a request is outstanding
+  std::optional<Instant> awaited_since;
+  std::optional<Instant>
+      assumed_at;  // Compatibility with 0.3: when `requested` counts as confirmed
+};
+
 struct HubView {
   const Listing* find(const Id& id) const {
     const auto found = listings.find(id);
@@ -40,6 +49,7 @@ struct HubView {
   std::uint64_t epoch = 0;
   std::vector<Id> former_subscribers;  // listed by this incarnation before an outage
   directory::WatchList watches;
+  Visibility visibility;
   std::map<Id, Listing> listings;
   std::set<Id> incomplete;  // the listings with a missing part
   // A Synced takes effect once the listings that preceded it are complete.

@@ -126,6 +126,105 @@ class Discovery : public NodeTest {
   std::uint64_t epoch_ = 1000;
 };
 
+class WaitForVisibility : public Discovery {
+ protected:
+  // Subscribes, and polls as the library does. Returns how long that took, or nullopt after 30 s.
+  std::optional<Nanoseconds> subscribe_and_wait(const Host& host, const std::string& channel) {
+    host->node->receiver().subscribe(channel);
+    const Subscriptions& subscriptions = host->node->subscriptions();
+    const Instant start = wire_.now();
+    const std::uint64_t version = subscriptions.version();
+    if (!wire_.run(30s, [&] { return subscriptions.is_visible(wire_.now(), version); })) return {};
+    return wire_.now() - start;
+  }
+  // Whether a message that `from` publishes now would go to `to`.
+  bool finds(const Host& from, const Host& to, const std::string& channel) {
+    if (coverage(from, channel) == Coverage::kUnknown)
+      wire_.run(30s, [&] { return coverage(from, channel) != Coverage::kUnknown; });
+    const auto found = from->node->subscriptions().listeners({KcpStreamKind::kMessages, channel});
+    return std::ranges::count(found, to->identity.id(), &ChannelDirectory::Listener::id) == 1;
+  }
+};
+
+class VisibilityWithWatchLimit : public WaitForVisibility,
+                                 public ::testing::WithParamInterface<std::uint32_t> {};
+
+// The network grows beyond the smaller limit, and beyond the size at which certificates are hashed.
+TEST_P(VisibilityWithWatchLimit, EveryNodeFindsASubscriptionAsSoonAsTheWaitEnds) {
+  watch_limit_ = GetParam();
+  std::vector<Host> hosts{hub_, add_hub()};
+  run_for(5s);
+  // Some nodes are much farther from the hubs than the subscriber is.
+  wire_.extra_delay = [](const Endpoint& from, const Endpoint& to) {
+    const auto is_far = [](const Endpoint& at) { return at.address.text().ends_with('3'); };
+    return Nanoseconds(is_far(from) || is_far(to) ? 300ms : 0ms);
+  };
+  const auto pick = [&] { return hosts[rng_.below(hosts.size())]; };
+  for (std::size_t round = 0; round < directory::kInlineEntriesMax + 4; ++round) {
+    const std::string channel = "c" + std::to_string(round);
+    for (const Host& host : hosts) {
+      if (rng_.below(2) == 0) (void)coverage(host, channel);  // it has published there before
+    }
+    run_for(1s);
+    wire_.drop = nullptr;
+    hosts.push_back(join_and_start("n" + std::to_string(round)));
+    wire_.drop = [&](const Endpoint&, const Endpoint&) { return rng_.below(20) == 0; };
+    const Host subscriber = rng_.below(2) == 0 ? hosts.back() : pick();
+    ASSERT_TRUE(subscribe_and_wait(subscriber, channel)) << round;
+    // Those that would not wait for an answer go first, while no time has passed.
+    std::vector<Host> publishers = hosts;
+    std::stable_partition(publishers.begin(), publishers.end(), [&](const Host& host) {
+      return coverage(host, channel) != Coverage::kUnknown;
+    });
+    for (const Host& host : publishers)
+      EXPECT_TRUE(finds(host, subscriber, channel)) << round << " " << host->node->self().name;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(, VisibilityWithWatchLimit, ::testing::Values(4u, 256u));
+
+TEST_F(WaitForVisibility, GivesUpOnACrashedWatcherButNotOnASlowOne) {
+  const Host alice = join_and_start("alice"), bob = join_and_start("bob");
+  run_for(5s);
+  const Instant outage_end = wire_.now() + 1500ms;
+  wire_.drop = [&](const Endpoint&, const Endpoint& to) {
+    return to == alice->host->endpoint && wire_.now() < outage_end;
+  };
+  EXPECT_GE(subscribe_and_wait(bob, "first"), 1500ms);
+  EXPECT_TRUE(finds(alice, bob, "first"));
+  kill(alice);
+  EXPECT_LE(subscribe_and_wait(bob, "second").value(), directory::kWatcherTimeout + 1s);
+}
+
+TEST_F(WaitForVisibility, NeedsOneHubAndOutlastsItsRestart) {
+  const Host second = add_hub();
+  const Host alice = join_and_start("alice"), bob = join_and_start("bob");
+  run_for(5s);
+  kill(second);
+  ASSERT_TRUE(subscribe_and_wait(bob, "first"));
+  EXPECT_TRUE(finds(alice, bob, "first"));
+  restart(hub_);
+  ASSERT_TRUE(subscribe_and_wait(bob, "second"));
+  EXPECT_TRUE(finds(hub_, bob, "second"));
+  kill(hub_);
+  EXPECT_FALSE(subscribe_and_wait(bob, "third"));
+}
+
+TEST_F(WaitForVisibility, IsNotProlongedByLaterSubscriptions) {
+  join_and_start("alice");
+  const Host bob = join_and_start("bob");
+  run_for(5s);
+  const Subscriptions& subscriptions = bob->node->subscriptions();
+  bob->node->receiver().subscribe("first");
+  const std::uint64_t version = subscriptions.version();
+  for (int step = 0; !subscriptions.is_visible(wire_.now(), version); ++step) {
+    ASSERT_LT(step, 40);
+    bob->node->receiver().subscribe("later" + std::to_string(step));
+    (void)subscriptions.is_visible(wire_.now(), subscriptions.version());
+    run_for(50ms);
+  }
+}
+
 TEST_F(Discovery, NewcomerKnowsAllSubscribersWithinAFewRoundTrips) {
   EXPECT_EQ(coverage(hub_), Coverage::kCurrent);
   subscriber("bob");

@@ -337,6 +337,8 @@ void Registrar::pump_directory(Instant now, Session& session) {
   while (SessionTable::control_outstanding(session) < kWatcherBacklogBytes &&
          server_.send_next(now, *session.id, send)) {
   }
+  if (SessionTable::control_outstanding(session) == 0)
+    server_.handle_acknowledged(now, *session.id);
 }
 
 void Registrar::expire_silent_nodes(Instant now) {

@@ -119,6 +119,7 @@ void Subscriptions::advertise(Instant now) {
     if (is_advertised(key)) keys.push_back(key);
   }
   has_changed_ = false;
+  ++advertised_;
   channels_->advertise(now, keys);
   quiet_until_ = now + kAdvertiseInterval;
 }

@@ -51,6 +51,12 @@ class Subscriptions : Component {
 
   // Advertises changed subscriptions, at a limited rate.
   void advertise(Instant now);
+  // The number of the advertisement that includes all changes so far.
+  std::uint64_t version() const { return advertised_ + (has_changed_ ? 1 : 0); }
+  // Whether the other nodes know the subscriptions as of `version`. Poll this until it is true.
+  bool is_visible(Instant now, std::uint64_t version) const {
+    return version <= advertised_ && channels_->is_visible(now, version, advertised_);
+  }
   std::optional<Instant> next_timeout() const { return quiet_until_; }
 
  private:
@@ -62,7 +68,8 @@ class Subscriptions : Component {
   Service<AdmissionPolicy> admission_;
   Service<ChannelAcl> acl_;
   Service<ChannelDirectory> channels_;
-  bool has_changed_ = false;  // since the last advertisement
+  std::uint64_t advertised_ = 1;  // the first list is the empty one
+  bool has_changed_ = false;      // since the last advertisement
   std::optional<Instant> quiet_until_;
   PatternMap<std::uint32_t> counts_;
   Selector<Id> selector_;

@@ -63,8 +63,9 @@ constexpr std::array kGossip = std::to_array<AuthorizationRule<GossipKind>>({
 
 constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kDirectory, From::kOurHub, To::kAnyNode, "DIRECTORY"},
-    {ControlType::kWatch, From::kMember, To::kHub, "WATCH"},      // served once it is registered
-    {ControlType::kProfile, From::kMember, To::kHub, "PROFILE"},  // likewise
+    {ControlType::kWatch, From::kMember, To::kHub, "WATCH"},        // served once it is registered
+    {ControlType::kProfile, From::kMember, To::kHub, "PROFILE"},    // likewise
+    {ControlType::kAnnounce, From::kMember, To::kHub, "ANNOUNCE"},  // likewise
     {ControlType::kDenied, From::kMember, To::kAnyNode, "DENIED"},
     {ControlType::kHealth, From::kMember, To::kAnyNode, "HEALTH"},
     {ControlType::kResyncRequest, From::kOurHub, To::kAnyNode, "RESYNC_REQUEST"},

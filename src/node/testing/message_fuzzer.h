@@ -299,6 +299,7 @@ class MessageFuzzer {
         make_entry(random_identity()),
         directory::Removal{random_identity().id(), directory::Removal::Reason(small())},
         directory::Overflow{small()},
+        directory::Announced{small()},
         directory::Synced{1 + small(), directory::Completeness(small())}};
     directory::Update out;
     for (std::uint32_t count = 1 + small(); count > 0; --count)

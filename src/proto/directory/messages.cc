@@ -61,6 +61,7 @@ Hash hash_of(ConstBytes part) { return Reader(crypto::sha256({part})).array<size
 
 ByteVector encode(const Profile& profile) { return records::encode(profile); }
 ByteVector encode(const Watch& watch) { return records::encode(watch); }
+ByteVector encode(const Announce& announce) { return records::encode(announce); }
 ByteVector encode(const Update& update) { return records::encode(update); }
 
 std::optional<Profile> parse_profile(ConstBytes body) {
@@ -68,6 +69,8 @@ std::optional<Profile> parse_profile(ConstBytes body) {
 }
 
 std::optional<Watch> parse_watch(ConstBytes body) { return records::decode<Watch>(body, is_valid); }
+
+std::optional<Announce> parse_announce(ConstBytes body) { return records::decode<Announce>(body); }
 
 std::optional<Update> parse_update(ConstBytes body) {
   return records::decode<Update>(body, is_valid);

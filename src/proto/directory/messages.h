@@ -79,6 +79,12 @@ struct Watch {
   }
 };
 
+// ANNOUNCE: asks the hub to send the node's entry to its watchers, and to report when they have it.
+struct Announce {
+  std::uint64_t version = 0;  // chosen by the node
+  static auto fields(auto& x) { return std::tie(x.version); }
+};
+
 // The hub starts over. An entry that it does not repeat before the next Synced is gone.
 struct Begin {
   static auto fields(auto&) { return std::tie(); }
@@ -128,15 +134,23 @@ struct Synced {
   static auto fields(auto& x) { return std::tie(x.sequence, x.completeness); }
 };
 
+// Answers an Announce.
+struct Announced {
+  std::uint64_t version = 0;
+  static auto fields(auto& x) { return std::tie(x.version); }
+};
+
 // DIRECTORY
-using Item = std::variant<Begin, Entry, Removal, Overflow, Synced>;
+using Item = std::variant<Begin, Entry, Removal, Overflow, Synced, Announced>;
 using Update = std::vector<Item>;
 
 ByteVector encode(const Profile& profile);
 ByteVector encode(const Watch& watch);
+ByteVector encode(const Announce& announce);
 ByteVector encode(const Update& update);
 std::optional<Profile> parse_profile(ConstBytes body);
 std::optional<Watch> parse_watch(ConstBytes body);
+std::optional<Announce> parse_announce(ConstBytes body);
 std::optional<Update> parse_update(ConstBytes body);
 
 }  // namespace ginnel::directory

@@ -116,6 +116,7 @@ void Server::announce_when_affordable(Instant now, const Id& id) {
   work_.charge(now, id, WorkClass::kFanOut, work_cost::fan_out(bytes, notified.size()));
   deferred_announcements_.stop(id);
   announcements_.erase(id);
+  await_watchers(now, id, std::move(notified));
   wake_soon(now);
 }
 
@@ -129,6 +130,7 @@ void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_gr
       is_exceeded[node.limit] = exceeds(now, key, node.limit);
     if (may_overflow && is_exceeded[node.limit]) {
       overflow(watcher, node, key);
+      overflowing_.insert(watcher);
     } else if (watcher != id) {
       Change& queued = queue_of(node).changes[id];
       queued = {static_cast<Parts>(queued.parts | what.parts), what.reason};
@@ -165,6 +167,8 @@ void Server::mark_offline(Instant now, const Id& id) {
   const auto found = nodes_.find(id);
   if (found == nodes_.end() || !std::exchange(found->second.is_online, false)) return;
   stop_watching(id, found->second);
+  drop_barrier(id);
+  release_watcher(now, id);
   const auto profile = parse_profile(found->second.profile);
   if (!profile || profile->channels.empty() || has_left(profile))
     return unlist(now, id, Removal::Reason::kSilent);
@@ -183,6 +187,8 @@ void Server::remove(Instant now, const Id& id, Removal::Reason reason) {
   const auto found = nodes_.find(id);
   if (found == nodes_.end()) return;
   stop_watching(id, found->second);
+  drop_barrier(id);
+  release_watcher(now, id);
   unlist(now, id, reason);
   deferred_profiles_.stop(id);
   next_profiles_.erase(id);
@@ -204,13 +210,14 @@ void Server::apply_profile(Instant now, const Id& id, SharedBytes profile) {
   Node& node = nodes_[id];
   deferred_profiles_.stop(id);
   next_profiles_.erase(id);
-  if (profile == node.profile) return;
+  if (profile == node.profile) return repeat_entry(now, id);
   if (work_.is_exhausted(now, id, WorkClass::kFanOut)) {
     next_profiles_[id] = std::move(profile);
     return deferred_profiles_.set(id, work_.ready_at(id, WorkClass::kFanOut));
   }
   node.profile_hash = hash_of(profile);
   change(now, id, {kProfile}, [&](Node& edited) { edited.profile = std::move(profile); });
+  repeat_entry(now, id);
 }
 
 void Server::set_completeness(Instant now, Completeness completeness) {
@@ -222,6 +229,82 @@ void Server::set_completeness(Instant now, Completeness completeness) {
     due_.insert(id);
   }
   wake_soon(now);
+}
+
+// --- Barriers
+//
+//   1. handle_announce   waits until the node's latest profile is in effect
+//   2. repeat_entry      announces the entry again, as soon as the node can pay for that
+//   3. await_watchers    waits until those who were notified have acknowledged it
+//   4. answer_barrier    tells the node
+
+// A node that is not watching cannot get the answer. It asks again after its next Begin.
+bool Server::handle_announce(Instant now, const Id& id, ConstBytes body) {
+  const auto announce = parse_announce(body);
+  if (!announce) return false;
+  const auto found = nodes_.find(id);
+  if (found == nodes_.end() || !found->second.is_watching()) return true;
+  drop_barrier(id);
+  barriers_[id].version = announce->version;
+  if (!next_profiles_.contains(id)) repeat_entry(now, id);
+  return true;
+}
+
+// A watcher that got a part as a hash may still be fetching it. With both parts in full, to have
+// received the entry is to be able to use it.
+void Server::repeat_entry(Instant now, const Id& id) {
+  const auto found = barriers_.find(id);
+  if (found == barriers_.end() || found->second.awaits != Barrier::Awaits::kProfile) return;
+  found->second.awaits = Barrier::Awaits::kAnnouncement;
+  change(now, id, {kBothParts}, [](Node&) {});
+}
+
+void Server::await_watchers(Instant now, const Id& id, std::set<Id> watchers) {
+  const auto found = barriers_.find(id);
+  if (found == barriers_.end() || found->second.awaits != Barrier::Awaits::kAnnouncement) return;
+  // A watcher whose watch has overflowed gets no more changes, but relies on its old entries until
+  // it has learned that.
+  watchers.insert(overflowing_.begin(), overflowing_.end());
+  if (watchers.empty()) return answer_barrier(now, id);
+  for (const Id& watcher : watchers) awaited_.emplace(watcher, id);
+  found->second.awaits = Barrier::Awaits::kWatchers;
+  found->second.watchers = std::move(watchers);
+  barrier_deadlines_.set(id, now + kWatcherTimeout);
+}
+
+void Server::handle_acknowledged(Instant now, const Id& watcher) {
+  if (awaited_.empty() && overflowing_.empty()) return;
+  const auto found = nodes_.find(watcher);
+  if (found != nodes_.end() && !found->second.queue) release_watcher(now, watcher);
+}
+
+void Server::release_watcher(Instant now, const Id& watcher) {
+  overflowing_.erase(watcher);
+  for (;;) {
+    const auto next = awaited_.lower_bound({watcher, Id()});
+    if (next == awaited_.end() || next->first != watcher) return;
+    const Id id = awaited_.extract(next).value().second;
+    std::set<Id>& remaining = barriers_.at(id).watchers;
+    remaining.erase(watcher);
+    if (remaining.empty()) answer_barrier(now, id);
+  }
+}
+
+void Server::answer_barrier(Instant now, const Id& id) {
+  Node& node = nodes_.at(id);
+  if (node.is_watching()) {
+    queue_of(node).announced = Announced{barriers_.at(id).version};
+    due_.insert(id);
+    wake_soon(now);
+  }
+  drop_barrier(id);
+}
+
+void Server::drop_barrier(const Id& id) {
+  const auto barrier = barriers_.extract(id);
+  if (barrier.empty()) return;
+  for (const Id& watcher : barrier.mapped().watchers) awaited_.erase({watcher, id});
+  barrier_deadlines_.stop(id);
 }
 
 // --- Watches
@@ -379,6 +462,7 @@ bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
   Update update;
   if (queue.needs_begin) update.push_back(Begin());
   for (const Key key : queue.overflows) update.push_back(Overflow{key});
+  if (queue.announced) update.push_back(*queue.announced);
   auto next = queue.batch.begin();
   for (std::size_t size = update.size() * kEntryOverheadBytes; next != queue.batch.end(); ++next) {
     Item item = make_item(next->first, next->second);
@@ -394,6 +478,7 @@ bool Server::send_next(Instant now, const Id& watcher, const Send& send) {
   if (!send(encode(update))) return false;
   queue.needs_begin = false;
   queue.overflows.clear();
+  queue.announced.reset();
   queue.batch.erase(queue.batch.begin(), next);
   if (queue.batch.empty()) queue.end.reset();
   return true;
@@ -408,6 +493,7 @@ std::set<Id> Server::take_due(Instant now) {
     apply_profile(now, *id, next_profiles_.at(*id));
   while (const auto id = deferred_announcements_.take_expired(now))
     announce_when_affordable(now, *id);
+  while (const auto id = barrier_deadlines_.take_expired(now)) answer_barrier(now, *id);
   std::set<Id> out;
   if (wake_at_ && *wake_at_ <= now) {
     wake_at_.reset();
@@ -418,7 +504,8 @@ std::set<Id> Server::take_due(Instant now) {
 }
 
 std::optional<Instant> Server::next_timeout() const {
-  return earlier(wake_at_, earlier(deferred_announcements_.next(), deferred_profiles_.next()));
+  return earlier(earlier(wake_at_, barrier_deadlines_.next()),
+                 earlier(deferred_announcements_.next(), deferred_profiles_.next()));
 }
 
 }  // namespace ginnel::directory

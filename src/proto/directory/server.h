@@ -27,6 +27,9 @@ inline constexpr std::size_t kWatchedKeysMax = 16'384;
 inline constexpr std::size_t kInlineEntriesMax = 16;
 // Watchers are woken at once for the first change, and then at most this often.
 inline constexpr Nanoseconds kCoalesceInterval = 100ms;
+// An Announce waits no longer than this for a watcher. One that has crashed stays registered for a
+// while, and a hostile one could withhold its acknowledgments forever.
+inline constexpr Nanoseconds kWatcherTimeout = 5s;
 
 // Returns false if the message could not be queued. It is then offered again.
 using Send = std::function<bool(ConstBytes)>;
@@ -70,6 +73,9 @@ class Server {
   // These return false if the message is malformed or exceeds kWatchedKeysMax.
   bool handle_profile(Instant now, const Id& id, ConstBytes body);
   bool handle_watch(const Id& id, ConstBytes body);
+  bool handle_announce(Instant now, const Id& id, ConstBytes body);
+  // Call when the watcher has acknowledged everything that send_next() has offered it.
+  void handle_acknowledged(Instant now, const Id& watcher);
 
   // Offers one DIRECTORY message. Returns false if there is none, or `send` refuses it.
   bool send_next(Instant now, const Id& watcher, const Send& send);
@@ -97,6 +103,7 @@ class Server {
     std::map<Key, Parts> new_keys;
     std::map<Id, Parts> fetches;
     bool needs_synced = false;
+    std::optional<Announced> announced;
   };
   struct Node {
     std::optional<Listing> listing;
@@ -117,6 +124,13 @@ class Server {
     Parts fresh = 0;             // what the watchers receive, or will have to fetch
     std::map<Key, bool> keys{};  // whether the entry has gained each
   };
+  // An Announce that has not been answered. A node has at most one.
+  struct Barrier {
+    enum class Awaits { kProfile, kAnnouncement, kWatchers };
+    std::uint64_t version = 0;
+    Awaits awaits = Awaits::kProfile;
+    std::set<Id> watchers{};  // those that may lack the entry
+  };
   // Each node has several rows, so they refer to its Id in `nodes_` instead of copying it.
   using Index = std::set<std::pair<Key, const Id&>>;
 
@@ -133,6 +147,12 @@ class Server {
   void unlist(Instant now, const Id& id, Removal::Reason reason);
   void apply_profile(Instant now, const Id& id, SharedBytes profile);
   void wake_soon(Instant now);
+
+  void repeat_entry(Instant now, const Id& id);
+  void await_watchers(Instant now, const Id& id, std::set<Id> watchers);
+  void release_watcher(Instant now, const Id& watcher);
+  void answer_barrier(Instant now, const Id& id);
+  void drop_barrier(const Id& id);
 
   void start_watching(const Id& id, Node& node);
   void stop_watching(const Id& id, Node& node);
@@ -153,6 +173,10 @@ class Server {
   std::map<Id, Announcement> announcements_;  // can outlive the entry
   std::map<Id, SharedBytes> next_profiles_;   // for which their nodes cannot pay yet
   DeadlineQueue<Id> deferred_announcements_, deferred_profiles_;
+  std::map<Id, Barrier> barriers_;
+  std::set<std::pair<Id, Id>> awaited_;  // a watcher, and a node whose barrier waits for it
+  std::set<Id> overflowing_;             // watchers that may not know yet that a watch has ended
+  DeadlineQueue<Id> barrier_deadlines_;
   std::set<Id> due_;
   std::optional<Instant> wake_at_;
   Instant quiet_until_;

@@ -14,6 +14,7 @@ enum class ControlType : std::uint8_t {
   kDirectory = 0x01,
   kWatch = 0x02,
   kProfile = 0x03,
+  kAnnounce = 0x04,
   kResyncRequest = 0x07,
   kRenew = 0x08,
   kMessageAck = 0x0a,

@@ -371,6 +371,20 @@ TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
 }
 
+TEST_F(Conformance, VisibleSubscriptionsJoinExistingOnesAtOnce) {
+  for (int round = 0; round < 3; ++round) {
+    // With a subscriber of its own, the peer has no reason to wait for another.
+    const std::string channel = self_ + ".visible" + std::to_string(round);
+    const std::array subscriptions{count(*peer, channel), count(*node, channel),
+                                   echo(*peer, channel), echo(*node, channel)};
+    await(node->wait_visible(kTimeout)).value();
+    peer->publish(channel, "x").value();
+    EXPECT_EQ(peer->diagnostics().responders(channel).value().size(), 2u);
+    await(peer->flush(kTimeout)).value();
+    EXPECT_EQ(counted_.exchange(0), 2);
+  }
+}
+
 TEST_F(Conformance, DatagramsAndStreams) {
   const auto datagrams = count(*node, "other");
   EXPECT_TRUE(

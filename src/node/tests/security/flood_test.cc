@@ -211,11 +211,12 @@ enum class Move {
   kLocks,
   kKv,
   kTinyFrames,
+  kAnnounce,
   kCount
 };
-constexpr std::array kMoveNames{"Hello",   "Register", "Proof", "Forgery",   "Routes",
-                                "Profile", "Sync",     "Want",  "Snapshot",  "Renew",
-                                "Links",   "Locks",    "Kv",    "TinyFrames"};
+constexpr std::array kMoveNames{"Hello",   "Register", "Proof", "Forgery",    "Routes",
+                                "Profile", "Sync",     "Want",  "Snapshot",   "Renew",
+                                "Links",   "Locks",    "Kv",    "TinyFrames", "Announce"};
 static_assert(kMoveNames.size() == std::size_t(Move::kCount));
 
 class MemberFlood : public FloodTest, public ::testing::WithParamInterface<int> {
@@ -258,6 +259,8 @@ class MemberFlood : public FloodTest, public ::testing::WithParamInterface<int> 
       case Move::kLocks: return repeat(600, wire::LockRequest{wire::LockList{1}});
       case Move::kKv: return send_malformed_kv_requests();
       case Move::kTinyFrames: return send_tiny_frames();
+      case Move::kAnnounce:
+        return repeat(600, ControlType::kAnnounce, encode(directory::Announce{++sequence_}));
       case Move::kCount: FAIL();
     }
   }
