@@ -41,6 +41,7 @@ nav:
       - guides/library.md
       - guides/sockets.md
       - guides/job-queue.md
+      - guides/testing.md
       - guides/kv.md
       - guides/durable-send.md
       - guides/gossip.md

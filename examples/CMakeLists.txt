@@ -28,4 +28,5 @@ ginnel_example(leader leader.cc ginnel::ginnel)
 ginnel_example(memberlist memberlist.cc ginnel::ginnel)
 ginnel_example(pool pool.cc ginnel::ginnel)
 
+ginnel_test(example_fixture_test SOURCES fixture_test.cc DEPS ginnel::ginnel)
 ginnel_test(example_sim_test SOURCES sim_test.cc DEPS ginnel::sim)

@@ -71,7 +71,8 @@ if(GINNEL_LIBPYTHON_FOUND)
   set(pytest $<TARGET_FILE:sanitized_python> -m pytest)
 endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # that guide needs the module in the system's Python
-  list(APPEND options_guides --deselect "integration/test_guides.py::test_guide[sockets]")
+  list(APPEND options_guides --deselect "integration/test_guides.py::test_guide[sockets]"
+    --deselect integration/test_guides.py::test_pytest_fixture)
 endif()
 if(NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python

@@ -1,4 +1,9 @@
 """Runs the commands in docs/guides. support/guides.py describes the format."""
+import os
+import re
+import subprocess
+import sys
+
 import pytest
 
 from support import SOURCE_DIR
@@ -20,7 +25,7 @@ REQUIRED_PROGRAMS = {
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide must define a lab and contain runnable blocks.
-NOT_RUNNABLE = {"container", "durable-send", "etcd", "gossip", "install", "job-queue", "library"}
+NOT_RUNNABLE = {"container", "durable-send", "etcd", "gossip", "install", "job-queue", "library", "testing"}
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
           for path in sorted(SOURCE_DIR.glob("docs/guides/*.md")) if path.stem not in NOT_RUNNABLE]
 
@@ -28,3 +33,19 @@ GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_
 @pytest.mark.parametrize("path", GUIDES)
 def test_guide(ginnel, path):
     run_guide(path, ginnel)
+
+
+def fixture_of(language):
+    (block,) = re.findall(rf"^```{language}\n(.*?)^```$", (SOURCE_DIR / "docs/guides/testing.md").read_text(), re.M | re.S)
+    return block
+
+
+def test_pytest_fixture(artifact, tmp_path):
+    (tmp_path / "test_network.py").write_text(fixture_of("python"))
+    subprocess.run([sys.executable, "-m", "pytest", "-W", "error::RuntimeWarning", f"--basetemp={tmp_path}/tmp"],
+                   cwd=tmp_path, env=os.environ | {"PYTHONPATH": str(artifact("python"))}, check=True, timeout=300)
+
+
+def test_googletest_fixture(artifact):
+    assert (SOURCE_DIR / "examples/fixture_test.cc").read_text().partition("\n")[2] == fixture_of("cpp")
+    subprocess.run([artifact("tests/example_fixture_test")], check=True, timeout=300)
