@@ -79,7 +79,16 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
   const Nanoseconds grace = is_any ? kStreamListenerGrace : config_.resolve_timeout;
   PendingOpen pending{
       std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
-  if (is_any) pending.search = ListenerSearch{std::move(avoided)};
+  if (is_any) {
+    // Only the caller sees that the server behind a port has refused it or is hung.
+    const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
+    for (const Id& listener : avoided) {
+      subscriptions_.selector().handle_failure(now, key, listener, Errc::kRefused,
+                                               subscriptions_.candidates(now, peer, key),
+                                               &ChannelDirectory::Listener::id);
+    }
+    pending.search = ListenerSearch{std::move(avoided)};
+  }
   pending_opens_.emplace(call, std::move(pending));
   retry_pending_opens(now);
 }
@@ -344,6 +353,9 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
   Channels* channels = use_channels(id);
   if (!channels) return Fail(stream_closed_error());
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
+  // A caller writes only to a server that has accepted it, which ends a series of refusals.
+  if (id.locally_initiated && stream.bytes_written == 0)
+    subscriptions_.selector().handle_answer(now, {KcpStreamKind::kStream, stream.channel}, id.peer);
   const std::size_t total = data.size();
   while (!data.empty()) {
     const std::size_t capacity = std::max<std::size_t>(channels->send_capacity(kcp_stream), 1);

@@ -119,6 +119,23 @@ TEST_F(KilledPeer, LeavesAnyUntilItReturns) {
   EXPECT_NE(open("@any").value().peer, open("@any").value().peer);
 }
 
+TEST_F(KilledPeer, ServerThatKeepsRefusingIsEjected) {
+  const auto carol = join_and_start("carol");
+  serve(*carol);
+  run_for(2s);
+  const auto report_refusals = [&](int count) {
+    while (count-- > 0)
+      alice().streams().open(wire_.now(), ++calls_, "@any", "web", 5s, {bob_->identity.id()});
+    run_for(1s);
+  };
+  report_refusals(4);
+  ASSERT_TRUE(alice().streams().write(stream_, bytes_of("x")));
+  report_refusals(4);
+  EXPECT_EQ(open("@any").value().peer, bob_->identity.id());
+  report_refusals(1);
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(open("@any").value().peer, carol->identity.id());
+}
+
 TEST_F(KilledPeer, MessagesWaitForAnOrderlyRestart) {
   bob_->node->receiver().stop(wire_.now());
   run_for(200ms);
