@@ -75,6 +75,7 @@ nav:
       - design/kv.md
       - design/acl.md
       - design/host-network.md
+      - design/ports.md
       - design/userspace.md
       - design/runtime.md
       - design/testing.md

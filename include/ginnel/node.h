@@ -339,9 +339,10 @@ class GINNEL_EXPORT Node {
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
 
-  /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h). The
-  /// port is not one of this host. If several programs on one daemon listen on it, they take
-  /// turns.
+  /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h).
+  /// Members reach it with dial() or plain TCP, but a server of the daemon's host keeps its own
+  /// connections (docs/design/ports.md). If several programs on one daemon listen on it, they
+  /// take turns.
   ///
   /// Errors: kUsage (port 0, or on Windows), kPortBusy (an earlier subscription is not canceled),
   /// kFile or kPermission (no private directory or descriptor), kLimit, kClosed.
@@ -354,11 +355,12 @@ class GINNEL_EXPORT Node {
   /// Like whois(int), given the socket's remote address: a path, optionally after "unix:". The
   /// server must listen on no other Unix socket, whose clients could choose that address.
   Result<PeerIdentity, Error> whois(std::string_view remote_address);
-  /// Connects to a port on which `peer` listens, and returns a TCP socket whose other end is this
-  /// node. With kAnyResponder, listeners are tried until a server accepts the connection.
+  /// Connects to a port on which `peer` listens, or else to a server on its host. `peer` may be
+  /// this node. Returns a TCP socket whose other end is this node. With kAnyResponder,
+  /// listeners are tried until a server accepts the connection.
   ///
   /// Errors: those of open_stream(), kRefused (the text says why), kLimit (also for descriptors),
-  /// kFile (no loopback interface), kUsage (on Windows).
+  /// kFile (no loopback interface), kVersion (`peer` runs 0.3), kUsage (on Windows).
   Future<Result<Socket, Error>> dial(std::string_view peer, std::uint16_t port,
                                      std::chrono::nanoseconds timeout);
   /// For clients that make their own connections: each one to the returned path is dialed to

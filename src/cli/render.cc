@@ -144,6 +144,20 @@ std::string userspace_lines(const doc::Why& report) {
            " has no TUN device, so it accepts only TCP, on the ports that it serves\n  -> on " +
            name + ": ginnel help ports.serve\n";
   }
+  if (report.ports && report.ports->embedded) {
+    out += name +
+           " is a program without an IP stack, so it accepts only TCP from members, on the ports "
+           "on which it listens\n"
+           "  it refuses UDP, the system's ping, WireGuard clients and hosts behind routers\n"
+           "  -> for such TCP clients, run on a member: ginnel forward ADDRESS:PORT " +
+           name + ":PORT\n";
+  }
+  if (report.ports && report.ports->previous_release) {
+    out += name +
+           " runs Ginnel 0.3, so `forward`, `dial` and `listen` do not work between it and this "
+           "node\n  -> upgrade " +
+           name + "\n";
+  }
   if (report.userspace.self) {
     out +=
         "this node has no TUN device, so programs must use the proxy or `ginnel nc`\n  -> ginnel "

@@ -17,7 +17,7 @@ ginnel_module(daemon COLD
     gossip_agent/gossip_api.cc gossip_agent/key_file.cc gossip_agent/member.cc
     gossip_agent/metrics.cc log/log.cc log/queued_sink.cc
     drop_log.cc forwarding_monitor.cc forwarding_plane.cc network_applier.cc
-    port_forwarding.cc port_manager.cc proxy_names.cc proxy_streams.cc
+    port_forwarding.cc port_manager.cc port_streams.cc proxy_names.cc
     tun/tun_link.cc tun/tun_repair.cc web_ui/access_policy.cc web_ui/feed.cc
     web_ui/liveness_probe.cc web_ui/metrics.cc web_ui/tap.cc
     web_ui/web_server.cc etcd_backend.cc

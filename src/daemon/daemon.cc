@@ -10,8 +10,8 @@
 #include "daemon/host_network/nftables.h"
 #include "daemon/log/log.h"
 #include "daemon/node_web_ui.h"
+#include "daemon/port_streams.h"
 #include "daemon/proxy_names.h"
-#include "daemon/proxy_streams.h"
 #include "daemon/version.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
@@ -260,15 +260,23 @@ Result<void, Error> Daemon::open_gateway() {
     after_lookup({{proxy_peer(overlay_dns_, host)}},
                  [=, this] { done(look_up_proxy_name(node(), overlay_dns_, host)); });
   };
-  const auto open_stream = [this](const Endpoint& to, const auto& pipe) {
-    after_lookup({{to.address.text()}}, [=, this] { proxy_streams_->open(to, pipe); });
+  const auto open_stream = [this](const std::optional<Address>& source, const Endpoint& to,
+                                  const auto& pipe) {
+    if (source) return port_streams_->open_published(*source, to, pipe);
+    after_lookup({{to.address.text()}}, [=, this] { port_streams_->open(to, pipe); });
+  };
+  const auto is_member = [this](const Address& address) {
+    return port_streams_->node_at(address).has_value();
+  };
+  const auto send_packet = [this](ConstBytes packet) {
+    node().handle_tun_packet(io::now(), packet);
   };
   const auto log_failure = [](const std::string& reason) {
     spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
   };
-  proxy_streams_ = std::make_unique<ProxyStreams>(*this);
-  auto started = gateway::Gateway::start(
-      {tun_ ? &tun_->device() : nullptr, loop(), look_up, open_stream, log_failure});
+  port_streams_ = std::make_unique<PortStreams>(*this);
+  auto started = gateway::Gateway::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
+                                          open_stream, is_member, send_packet, log_failure});
   if (!started) return Fail(started.error());
   gateway_ = *std::move(started);
   return {};
@@ -437,7 +445,7 @@ void Daemon::trim_memory() {
 
 void Daemon::handle(const node::Event& event) {
   lookups_.handle(io::now(), event);
-  if (proxy_streams_ && proxy_streams_->handle(event)) return;
+  if (port_streams_ && port_streams_->handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     warnings_.add(io::now(), *notice);
     node::Notice worded = *notice;

@@ -33,7 +33,7 @@ namespace ginnel::daemon {
 
 class ControlSocket;
 class NodeWebUi;
-class ProxyStreams;
+class PortStreams;
 
 class Daemon {
  public:
@@ -189,7 +189,7 @@ class Daemon {
   std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
-  std::unique_ptr<ProxyStreams> proxy_streams_;
+  std::unique_ptr<PortStreams> port_streams_;
   std::unique_ptr<ControlSocket> control_;
   std::optional<admin::AdminApi> admin_;
   std::unique_ptr<NodeWebUi> web_ui_;

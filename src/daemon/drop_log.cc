@@ -56,6 +56,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"gateway_queue_full", "the userspace stack did not keep up"},
     {"gateway_restart", "the userspace stack failed and reset its connections"},
     {"gateway_quarantined", "its sender recently made the userspace stack fail"},
+    {"port_not_member", "published ports refuse WireGuard clients and hosts behind routers"},
     {"proxy_request", "a client of the proxy sent an invalid or unsupported request"},
     {"not_ip", "it is neither IPv4 nor IPv6"},
     {"bad_length", "the IP packet is truncated"},

@@ -19,7 +19,7 @@ Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(
   auto threads = forwarding::ForwardingThreads::start(sockets.main, tun, options);
   if (!threads) return Fail(threads.error());
   std::unique_ptr<ForwardingPlane> plane(new ForwardingPlane(node, *std::move(threads)));
-  if (tun != nullptr) plane->to_tun_.emplace(*tun);
+  if (tun != nullptr) plane->to_tun_.emplace(*tun, diverter);
   return plane;
 }
 

@@ -58,6 +58,7 @@ ginnel_module(node_messaging
     messaging/message_receiver.cc messaging/message_sender.cc messaging/messaging.cc
     messaging/outcomes.cc messaging/pings.cc messaging/publishing.cc messaging/record_table.cc
     messaging/streams.cc messaging/subscriptions.cc
+    messaging/local_streams.cc messaging/streams_ports.cc
   DEPS ginnel_node_core)
 
 # Membership and metadata.

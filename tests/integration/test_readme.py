@@ -237,8 +237,7 @@ class Walkthrough:
         host.run("ginnel wait --peer web --timeout 60")
 
     def call_web_service(self, lines):
-        forward, curl = (line.removeprefix("alice$ ") for line in lines)
-        self.hosts["alice"].run_in_background(forward.removesuffix("&")).wait_for(" -> ")
+        (curl,) = (line.removeprefix("alice$ ") for line in lines)
         assert self.hosts["alice"].run(curl) == re.search(r'prints "(.*)"', curl)[1] + "\n"
 
     def defer_cpp(self, _):
@@ -252,7 +251,7 @@ STEPS = [  # (start of the block, handler), in execution order
     ("find_package(ginnel REQUIRED)", Walkthrough.run_cpp),
     ("import ginnel", Walkthrough.run_python),
     ("from aiohttp import web", Walkthrough.start_web_service),
-    ("alice$ ginnel forward", Walkthrough.call_web_service),
+    ("alice$ curl", Walkthrough.call_web_service),
 ]
 UNPRIVILEGED_STEPS = 2  # the example programs are built only as root
 

@@ -78,9 +78,10 @@ Broker::Broker(node::Node& core)
   core_.receiver().subscribe(node::kEndpointsChannel, node::KcpStreamKind::kRequests);
 }
 
-Broker::ClientId Broker::connect(Sink sink) {
+Broker::ClientId Broker::connect(Sink sink, StreamBroker::User user) {
   Session& session = sessions_[++next_id_];
   session.sink = std::move(sink);
+  streams_.connect(next_id_, user);
   return session.id = next_id_;
 }
 

@@ -29,7 +29,7 @@ class Broker {
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
-  ClientId connect(Sink sink);
+  ClientId connect(Sink sink, StreamBroker::User user = StreamBroker::User::kOwner);
   // Aborts the client's deliveries and lets its locks expire. Its messages are still sent.
   void disconnect(Instant now, ClientId id);
   // Returns false if the client has violated the protocol.

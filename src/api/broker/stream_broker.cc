@@ -1,13 +1,36 @@
 #include "api/broker/stream_broker.h"
 
-#include "proto/wire/proxy_stream.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::broker {
+
+// --- Listeners
+
+void StreamBroker::connect(ClientId client, User user) {
+  if (user == User::kOther) unprivileged_.insert(client);
+}
+
+// Returns the port that a listener also publishes at the node's addresses. A user who could not
+// bind port 22 must not get its connections either, such as while sshd restarts.
+std::optional<std::uint16_t> StreamBroker::address_port(ClientId client,
+                                                        const std::string& channel) const {
+  const auto parsed = wire::PortChannel::parse(channel);
+  if (!parsed || parsed->port == 0 || channel != wire::port_channel(parsed->port))
+    return std::nullopt;
+  if (parsed->port < kFirstUnprivilegedPort && unprivileged_.contains(client)) return std::nullopt;
+  return parsed->port;
+}
+
+void StreamBroker::unsubscribe(ClientId client, const std::string& channel) {
+  core_.streams().unsubscribe(channel);
+  if (const auto port = address_port(client, channel)) core_.streams().withdraw_by_address(*port);
+}
 
 // --- Opening
 
 void StreamBroker::open(Instant now, ClientId client, const Call& call) {
-  if (wire::parse_proxy_channel(call.channel)) {  // it would bypass this host's firewall
+  const auto port = wire::PortChannel::parse(call.channel);
+  if (port && port->is_by_address()) {  // it would bypass this host's firewall
     const Error error{Errc::kUsage, "channel " + call.channel + " is reserved", ""};
     return notify_(client, Completed{call.call, error});
   }
@@ -49,8 +72,9 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
 void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
   using Code = wire::StreamReset::Code;
   const node::StreamId& id = incoming.id;
-  if (!is_served(incoming.channel)) return core_.streams().reject(id, Code::kNotServed);
-  const Key listener = choose_listener(incoming.channel);
+  const auto chosen = choose_listener(incoming.channel);
+  if (!chosen) return core_.streams().reject(id, Code::kNotServed);
+  const Key listener = *chosen;
   const Key key{listener.client, ++next_id_};
   if (entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
   if (!core_.streams().accept(id)) return;
@@ -61,10 +85,16 @@ void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
 }
 
 // The outcome of a stream is invisible here, so the programs take turns, and no time is needed.
-StreamBroker::Key StreamBroker::choose_listener(const std::string& channel) {
+std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string& requested) {
+  const auto port = wire::PortChannel::parse(requested);
+  const bool is_by_address = port && port->is_by_address();
+  const std::string channel = is_by_address ? wire::port_channel(port->port) : requested;
   std::vector<node::Selector<Key>::Candidate> candidates;
-  for (auto [it, end] = listeners_.equal_range(channel); it != end; ++it)
-    candidates.push_back({it->second});
+  for (auto [it, end] = listeners_.equal_range(channel); it != end; ++it) {
+    if (!is_by_address || address_port(it->second.client, channel))
+      candidates.push_back({it->second});
+  }
+  if (candidates.empty()) return std::nullopt;
   return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
       .member;
 }
@@ -116,10 +146,12 @@ bool StreamBroker::apply(ClientId client, const StreamListen& listen) {
     listener_quota_.add(client);
     listeners_.emplace(listen.channel, key);
     core_.streams().subscribe(listen.channel);
+    if (const auto port = address_port(client, listen.channel))
+      core_.streams().publish_by_address(*port);
   } else if (!listen.is_active && it != last) {
     listener_quota_.remove(client);
     listeners_.erase(it);
-    core_.streams().unsubscribe(listen.channel);
+    unsubscribe(client, listen.channel);
   }
   return true;
 }
@@ -264,9 +296,10 @@ void StreamBroker::remove(Entry& entry) {
 
 void StreamBroker::disconnect(ClientId client) {
   std::erase_if(listeners_, [&](const auto& entry) {
-    if (entry.second.client == client) core_.streams().unsubscribe(entry.first);
+    if (entry.second.client == client) unsubscribe(client, entry.first);
     return entry.second.client == client;
   });
+  unprivileged_.erase(client);
   listener_quota_.remove(client, listener_quota_.usage(client));
   std::erase_if(opening_, [&](const auto& entry) {
     if (entry.second.client == client) core_.streams().cancel(entry.first);

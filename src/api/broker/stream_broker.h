@@ -18,8 +18,13 @@ class StreamBroker {
   // Writes of all clients that the node has yet to accept. A further one fails its stream.
   static constexpr std::size_t kBacklogBytesMax = std::size_t{256} << 20;
 
+  // Only root and the node's own user may publish lower ports at the node's addresses.
+  static constexpr std::uint16_t kFirstUnprivilegedPort = 1024;
+  enum class User : std::uint8_t { kOwner, kOther };
+
   StreamBroker(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
 
+  void connect(ClientId client, User user);
   void open(Instant now, ClientId client, const Call& call);
   void cancel_open(ClientId client, std::uint64_t call);
   // Returns false if the client has violated the protocol.
@@ -58,7 +63,9 @@ class StreamBroker {
   bool apply(Entry& entry, const StreamClose& close);
   void handle_opened(const node::StreamOpened& opened);
   void handle_incoming(const node::StreamIncoming& incoming);
-  Key choose_listener(const std::string& channel);
+  std::optional<Key> choose_listener(const std::string& channel);
+  std::optional<std::uint16_t> address_port(ClientId client, const std::string& channel) const;
+  void unsubscribe(ClientId client, const std::string& channel);
   Entry& add(const Key& key, const node::StreamId& id);
   Entry* find(const node::StreamId& id);
   bool consume(Entry& entry, std::uint64_t bytes_read);
@@ -73,6 +80,7 @@ class StreamBroker {
   const Notify notify_;
   std::multimap<std::string, Key> listeners_;  // by channel
   node::Selector<Key> selector_;
+  std::set<ClientId> unprivileged_;
   PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
   std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
   std::map<Key, Entry> entries_;          // bounded by the core

@@ -1,8 +1,8 @@
 #include "api/sockets/dial.h"
 
-#include "api/sockets/connect_status.h"
 #include "base/peer_spec.h"
 #include "io/clock.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::api {
 namespace {
@@ -13,19 +13,24 @@ constexpr Nanoseconds kOpenRetryDelayMin = 50ms;
 // A daemon accepts streams even for a hung program. Longer than PortService::kConnectTimeout.
 constexpr Nanoseconds kStatusTimeoutForAny = 3s;
 
-Error refusal_error(ConnectStatus status) {
+Error not_served_error(std::uint16_t port) {
+  return {Errc::kNotServed, "port " + std::to_string(port) + " is not served"};
+}
+
+Error refusal_error(wire::PortStatus status, std::uint16_t port) {
   switch (status) {
-    case ConnectStatus::kNotAllowed:
-      return {Errc::kRefused, "`ginnel serve` on the peer does not allow this node",
+    case wire::PortStatus::kNotServed: return not_served_error(port);
+    case wire::PortStatus::kNotAllowed:
+      return {Errc::kRefused, "an allow list or a firewall does not allow this node",
               "add this node to its --allow"};
-    case ConnectStatus::kUnreachable:
+    case wire::PortStatus::kUnreachable:
       return {Errc::kRefused, "the peer cannot reach the server behind the port",
               "check the log of the program that serves it"};
-    case ConnectStatus::kTooMany:
+    case wire::PortStatus::kTooMany:
       return {Errc::kRefused, "the peer has reached its connection limit",
               "check that its server is still accepting and reading"};
-    case ConnectStatus::kConnected:
-    case ConnectStatus::kNoListener: break;
+    case wire::PortStatus::kConnected:
+    case wire::PortStatus::kNoListener: break;
   }
   return {Errc::kRefused, "the port is served, but nothing is listening on the target",
           "start the server on the peer"};
@@ -59,7 +64,7 @@ void Dial::open() {
       if (const auto self = weak.lock()) (*self)->handle_opened(stream);
     });
   };
-  open_call_ = client_.open_stream(to_.peer, forward_channel(to_.port), deadline_ - io::now(),
+  open_call_ = client_.open_stream(to_.peer, wire::port_channel(to_.port), deadline_ - io::now(),
                                    opened, refused_by_);
 }
 
@@ -77,14 +82,13 @@ void Dial::handle_opened(Result<Stream, Error> stream) {
   const Instant retry_at = now + std::max(kOpenRetryDelayMin, (now - started_at_) / 4);
   if (error.code == Errc::kWouldBlock && retry_at < deadline_) return loop_.set(alarm_, retry_at);
   if (error.code == Errc::kWouldBlock) error.code = Errc::kLimit;
-  if (error.code == Errc::kNotServed)
-    error.text = "port " + std::to_string(to_.port) + " is not served";
+  if (error.code == Errc::kNotServed) error.text = not_served_error(to_.port).text;
   finish(Fail(std::move(error)));
 }
 
 void Dial::read_status() {
   using Status = bridge::Connection::Status;
-  std::array byte{static_cast<std::byte>(ConnectStatus::kNoListener)};
+  std::array byte{static_cast<std::byte>(wire::PortStatus::kNoListener)};
   const Status result = stream_->read(byte).status;
   if (result == Status::kWouldBlock) {
     if (io::now() < status_deadline_) return loop_.set(alarm_, status_deadline_);
@@ -93,10 +97,12 @@ void Dial::read_status() {
   if (result == Status::kFailed) {
     Error error = stream_->status().error.value();
     if (error.code == Errc::kCancelled) error.code = Errc::kRefused;
+    if (error.code == Errc::kNotServed) error = not_served_error(to_.port);
     return handle_refusal(std::move(error));
   }
-  const auto status = static_cast<ConnectStatus>(byte[0]);
-  if (status != ConnectStatus::kConnected) return handle_refusal(refusal_error(status));
+  const auto status = static_cast<wire::PortStatus>(byte[0]);
+  if (status != wire::PortStatus::kConnected)
+    return handle_refusal(refusal_error(status, to_.port));
   stream_->set_waker(nullptr);
   finish(std::move(stream_));
 }

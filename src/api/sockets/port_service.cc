@@ -15,18 +15,18 @@ constexpr Nanoseconds kBacklogRetryDelay = 10ms;
 constexpr TokenBucket kRejectionLogLimit(10, 10s);
 
 // Never blocks: a new stream always has buffer space for one byte.
-void send_status(StreamConnection& stream, ConnectStatus status) {
+void send_status(StreamConnection& stream, wire::PortStatus status) {
   (void)stream.write(std::array{static_cast<std::byte>(status)});
 }
 
-ConnectStatus status_of(int error) {
+wire::PortStatus status_of(int error) {
   switch (error) {
     case ECONNREFUSED:
-    case ENOENT: return ConnectStatus::kNoListener;
+    case ENOENT: return wire::PortStatus::kNoListener;
     case EAGAIN:
     case EMFILE:
-    case ENFILE: return ConnectStatus::kTooMany;
-    default: return ConnectStatus::kUnreachable;
+    case ENFILE: return wire::PortStatus::kTooMany;
+    default: return wire::PortStatus::kUnreachable;
   }
 }
 
@@ -40,9 +40,9 @@ void PortService::accept(Stream incoming) {
   const Id peer = incoming.peer();
   auto stream = std::make_unique<StreamConnection>(loop_, std::move(incoming));
   if (options_.is_allowed && !options_.is_allowed(peer))
-    return reject(std::move(stream), ConnectStatus::kNotAllowed, "not in --allow");
+    return reject(std::move(stream), wire::PortStatus::kNotAllowed, "not in --allow");
   if (!has_descriptor_share(quota_.usage(peer), quota_.total_usage(), pending_.size())) {
-    return reject(std::move(stream), ConnectStatus::kTooMany,
+    return reject(std::move(stream), wire::PortStatus::kTooMany,
                   descriptor_limit_error(quota_.usage(peer)).text);
   }
   quota_.add(peer);
@@ -53,7 +53,7 @@ void PortService::accept(Stream incoming) {
 }
 
 // A finished stream still delivers its data after its handle is gone.
-void PortService::reject(std::unique_ptr<StreamConnection> stream, ConnectStatus status,
+void PortService::reject(std::unique_ptr<StreamConnection> stream, wire::PortStatus status,
                          const std::string& reason) {
   if (kRejectionLogLimit.try_consume(io::now(), log_limit_state_))
     options_.on_rejected(stream->peer(), reason);
@@ -92,7 +92,7 @@ void PortService::advance(std::uint64_t id) {
     const std::string cause = io::errno_text(error == EINPROGRESS ? ETIMEDOUT : error);
     return reject(std::move(stream), status_of(error), options_.target + ": " + cause);
   }
-  send_status(*stream, ConnectStatus::kConnected);
+  send_status(*stream, wire::PortStatus::kConnected);
   bridges_.try_emplace(id, loop_, std::move(server), std::move(stream),
                        [this, id](const std::optional<Error>&) { remove_bridge(id); });
 }

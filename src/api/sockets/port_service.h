@@ -4,9 +4,9 @@
 #include <deque>
 #include <map>
 
-#include "api/sockets/connect_status.h"
 #include "api/sockets/stream_bridge.h"
 #include "base/per_peer_quota.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::api {
 
@@ -46,7 +46,7 @@ class PortService {
   int connect(std::uint64_t id, PendingConnection& pending);
   void advance(std::uint64_t id);
   void remove_bridge(std::uint64_t id);
-  void reject(std::unique_ptr<StreamConnection> stream, ConnectStatus status,
+  void reject(std::unique_ptr<StreamConnection> stream, wire::PortStatus status,
               const std::string& reason);
 
   io::EventLoop& loop_;

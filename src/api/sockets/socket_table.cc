@@ -184,7 +184,7 @@ Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
   entry.service.emplace(
       loop_, PortService::Options{connect, "the server", nullptr, on_rejected, kIdentitiesKept});
   entry.streams = client_.listen_on_io_thread(
-      forward_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
+      wire::port_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
   Result<void, Error> status = entry.streams.status();
   if (status) status = answer_whois(entry);
   if (!status) {

@@ -153,7 +153,7 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
   ForwardRuntime& state = **running;
   auto allow = allowed_peers(context, arguments);
   if (!allow) return Fail(allow.error());
-  warn_if_served(context, arguments, api::forward_channel(port),
+  warn_if_served(context, arguments, wire::port_channel(port),
                  "connections to port " + std::to_string(port));
   api::PortService service(*state.loop,
                            apps::serve_options(state.node, state.log, to, *std::move(allow)));
@@ -180,8 +180,9 @@ std::vector<Command> forward_commands() {
        .examples = {"ginnel forward 8080 bob:80", "ginnel forward 127.0.0.1:2222 bob:22"},
        .exits = {1, 3, 4, 5, 130},
        .run = run_forward,
-       .notes = "The peer must expose the port with `ginnel serve` or a program's listen(). PEER "
-                "may be @any, or @any:KEY=VALUE for the nodes with an ACL tag."},
+       .notes = "Reaches a port that the peer publishes with `ginnel serve` or a program's "
+                "listen(), and otherwise a server on its host. For published ports, PEER may be "
+                "@any, or @any:KEY=VALUE for the nodes with an ACL tag."},
       {.name = "serve",
        .synopsis = "PORT",
        .summary = "Expose a local TCP port to peers",

@@ -202,6 +202,11 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
     std::ranges::move(policy_.recent_denials(routed->route.address),
                       std::back_inserter(out.refused));
   out.userspace = {.self = daemon_.is_userspace(), .peer = daemon_.is_userspace_peer(*id)};
+  const node::Session* const session = daemon_.node().sessions().find(*id);
+  if (session && session->is_ready()) {
+    out.ports = {.embedded = !session->hello.peer_has_ip_stack(),
+                 .previous_release = !session->hello.negotiated().is_current()};
+  }
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);
   out.pinned_by = view.path_pinned_by(*id);

@@ -1,6 +1,7 @@
 #include "daemon/api/attach_api.h"
 
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
 #include "io/clock.h"
 
@@ -44,8 +45,10 @@ void AttachApi::adopt(io::Fd socket, uid_t uid, int version) {
       bytes_of("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n"
                "Ginnel-Version: " +
                std::to_string(version) + "\r\n\r\n"));
+  using User = broker::StreamBroker::User;
   client->id = broker_.connect(
-      [this, client](const broker::Notification& notification) { enqueue(*client, notification); });
+      [this, client](const broker::Notification& notification) { enqueue(*client, notification); },
+      uid == 0 || uid == ::geteuid() ? User::kOwner : User::kOther);
   const auto watched =
       loop_.watch(client->socket.fd(), {.read = true}, [this, client](io::Ready ready) {
         if (ready.read && !receive(*client)) return drop(client);

@@ -64,14 +64,19 @@ bool Dialer::resolve(Instant now, NameInfo& name) {
 int Dialer::attempt(Instant now, const Endpoint& to) {
   if (!connection_) {
     deadline_ = now + kAttemptTimeout;
+    was_refused_ = false;
     const int reason = adopt(target_.source ? overlay_.dial_as(*target_.source, to)
                                             : overlay_.dial_preferring_stream(to));
     if (reason != 0) return reason;
   }
   if (connection_->is_connecting()) return now < *deadline_ ? EINPROGRESS : ETIMEDOUT;
   // A peer's connection must not come from a kernel socket, which would bypass the firewall.
-  if (!target_.source && connection_->error() == kNoStream) {
+  if (!target_.source && !was_refused_ && connection_->error() == kNoStream) {
     const int reason = adopt(overlay_.dial(to));
+    return reason != 0 ? reason : attempt(now, to);
+  }
+  if (connection_->error() == ECONNREFUSED && !std::exchange(was_refused_, true)) {
+    const int reason = adopt(overlay_.dial_after_refusal(target_.source, to));
     return reason != 0 ? reason : attempt(now, to);
   }
   // These errors follow a successful handshake, so there may be data to deliver.
@@ -93,6 +98,7 @@ Error Dialer::connect_error(int reason) const {
   if (reason == EACCES)
     return {Errc::kDenied, context + "denied by an access rule", "ginnel why " + host};
   // If the stack has failed, kLimit tells the peer to use packets instead of its stream.
+  if (reason == kNoStream) reason = ENOBUFS;  // a published port has too many connections
   if (reason == ENOBUFS || (reason == ECONNABORTED && target_.source))
     return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
   if (reason == ECONNREFUSED) {

@@ -38,14 +38,45 @@ Result<void, Error> Gateway::open_stack() {
       *loop_, drops_,
       {.mode = options_.tun ? TcpStack::Mode::kTransparent : TcpStack::Mode::kHost,
        .on_accepted = std::bind_front(&Gateway::accept_inbound, this),
-       .before_flow_ends = [this] { forward_to_host(); },
+       .before_flow_ends = [this] { forward_from_stack(); },
        .on_failure = report_failure});
   if (!stack) return Fail(stack.error());
   stack_ = *std::move(stack);
   if (!options_.tun) return {};
-  bridge_ = std::make_unique<TunBridge>(*stack_, *options_.tun, drops_);
+  open_bridge();
   return loop_->watch(stack_->device().fd(), {.read = true},
-                      [this](io::Ready) { forward_to_host(); });
+                      [this](io::Ready) { forward_from_stack(); });
+}
+
+// A full queue drops the packet, which TCP then repeats.
+void Gateway::open_bridge() {
+  io::EventLoop& control = options_.control_loop;
+  TunBridge::Handlers handlers;
+  handlers.on_use_stream = std::bind_front(&Gateway::take_over, this);
+  handlers.on_no_listener = [this, &control](const ByteVector& syn, const ByteVector& reset) {
+    control.post([this, syn, reset] {
+      if (may_use_published(dataplane::IpPacket::parse(syn)->source)) return take_over(syn);
+      options_.send_packet(reset);
+    });
+  };
+  handlers.send_to_peer = [this, &control](std::vector<ByteVector> packets) {
+    control.post([this, segments = std::move(packets)] {
+      for (const ByteVector& segment : segments) options_.send_packet(segment);
+    });
+  };
+  bridge_ = std::make_unique<TunBridge>(*stack_, *options_.tun, drops_, std::move(handlers));
+}
+
+// Any thread.
+void Gateway::take_over(ByteVector syn) {
+  loop_->post([this, packet = std::move(syn)] { stack_->accept(packet); });
+}
+
+// A listener is promised its caller's Id, which only members have. Control thread only.
+bool Gateway::may_use_published(const Address& source) {
+  const bool is_member = options_.is_member(source);
+  if (!is_member) drops_.count(Drop::kNotMember);
+  return is_member;
 }
 
 const io::Tun* Gateway::stack_device() const { return options_.tun ? nullptr : &stack_->device(); }
@@ -65,11 +96,11 @@ void Gateway::run() {
   loop_->run();
   sessions_.clear();
   stack_->stop();
-  forward_to_host();
+  forward_from_stack();
 }
 
-void Gateway::forward_to_host() {
-  if (bridge_) bridge_->forward_to_host();
+void Gateway::forward_from_stack() {
+  if (bridge_) bridge_->forward_from_stack();
 }
 
 void Gateway::configure(Settings settings) {
@@ -80,8 +111,22 @@ void Gateway::apply(const Settings& settings) {
   if (settings_.proxy) loop_->unwatch(settings_.proxy->fd());
   settings_ = settings;
   watch_proxy();
-  if (options_.tun) return;
-  std::set<std::uint16_t> ports;
+  configure_stack();
+}
+
+void Gateway::set_published(std::set<std::uint16_t> ports) {
+  loop_->post_unbounded([this, latest = std::move(ports)] {
+    published_ = latest;
+    configure_stack();
+  });
+}
+
+void Gateway::configure_stack() {
+  if (bridge_) {
+    bridge_->configure(settings_.addresses, published_);
+    return stack_->configure(settings_.addresses, {});
+  }
+  std::set<std::uint16_t> ports = published_;
   for (const auto& [port, target] : settings_.served) ports.insert(port);
   stack_->configure(settings_.addresses, std::move(ports));
 }
@@ -129,24 +174,24 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
 }
 
 // The caller limits the number of streams.
-std::shared_ptr<StreamPipe> Gateway::accept_stream(const Address& source, const Endpoint& to,
-                                                   ResponseFormat format) {
+std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat format) {
   auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
-  loop_->post_unbounded([this, pipe, source, to, response = std::move(format)] {
-    add_session(source, pipe->make_connection(), Target{to.address.text(), to.port, source},
-                response);
+  loop_->post_unbounded([this, pipe, to = std::move(target), response = std::move(format)] {
+    add_session(to.source, pipe->make_connection(), to, response);
   });
   return pipe;
 }
 
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
-void Gateway::accept_inbound(const Flow& flow, std::unique_ptr<Connection> client) {
-  const Address& source = flow.remote.address;
+void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
+  const Endpoint to{flow.local, flow.flow.local_port};
+  const bool is_from_host = options_.tun && !is_own(to.address);
+  const Address& peer = is_from_host ? to.address : flow.flow.remote.address;
   if (sessions_.size() - count_sessions(std::nullopt) >= TcpStack::kInboundMax ||
-      count_sessions(source) >= TcpStack::kInboundPerAddressMax)
+      count_sessions(peer) >= TcpStack::kInboundPerAddressMax)
     return drops_.count(Drop::kLimit);
-  if (auto server = dial_served(flow.local_port))
-    add_session(source, std::move(client), *std::move(server));
+  auto server = is_from_host ? dial_stream(std::nullopt, to) : dial_served(peer, to);
+  if (server) add_session(peer, std::move(client), *std::move(server));
 }
 
 template <class... Arguments>
@@ -197,7 +242,7 @@ DialResult Gateway::dial(const Endpoint& to) {
   if (options_.tun)
     return bridge::SocketConnection::dial(*loop_,
                                           io::TcpStream::dial_via(to, options_.tun->name()));
-  if (std::ranges::count(settings_.addresses, to.address) > 0) return dial_served(to.port);
+  if (is_own(to.address)) return dial_served(to.address, to);
   const auto source = std::ranges::find(settings_.addresses, to.address.is_v4(), &Address::is_v4);
   if (source == settings_.addresses.end()) return Fail(ENETUNREACH);
   return stack_->dial(*source, to);
@@ -205,21 +250,40 @@ DialResult Gateway::dial(const Endpoint& to) {
 
 // With a TUN device, a stream would bypass this host's firewall.
 DialResult Gateway::dial_preferring_stream(const Endpoint& to) {
-  if (options_.tun || std::ranges::count(settings_.addresses, to.address) > 0) return dial(to);
-  const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
-  pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
-  options_.control_loop.post_unbounded([this, to, pipe] { options_.open_stream(to, pipe); });
-  return pipe->make_connection();
+  return options_.tun || is_own(to.address) ? dial(to) : dial_stream(std::nullopt, to);
 }
 
 DialResult Gateway::dial_as(const Address& source, const Endpoint& to) {
-  return options_.tun ? stack_->dial(source, to) : dial_served(to.port);
+  return options_.tun ? stack_->dial(source, to) : dial_served(source, to);
 }
 
-DialResult Gateway::dial_served(std::uint16_t port) {
-  const auto found = settings_.served.find(port);
-  if (found == settings_.served.end()) return Fail(ECONNREFUSED);
+// Without a TUN device, dial_served() has already chosen. A listener must not get the connections
+// of a port in ports.serve just because its target is down.
+DialResult Gateway::dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) {
+  if (!options_.tun || !is_own(to.address) || !published_.contains(to.port))
+    return Fail(ECONNREFUSED);
+  return dial_served(source.value_or(to.address), to);
+}
+
+// Without a TUN device, ports.serve stands for the host's own servers, so it comes first.
+DialResult Gateway::dial_served(const Address& source, const Endpoint& to) {
+  const auto found = settings_.served.find(to.port);
+  if (options_.tun || found == settings_.served.end()) return dial_stream(source, to);
   return bridge::SocketConnection::dial(*loop_, io::TcpStream::dial(found->second));
+}
+
+DialResult Gateway::dial_stream(const std::optional<Address>& source, const Endpoint& to) {
+  const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
+  pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
+  options_.control_loop.post_unbounded([this, source, to, pipe] {
+    if (source && !may_use_published(*source)) return pipe->fail(ECONNREFUSED);
+    options_.open_stream(source, to, pipe);
+  });
+  return pipe->make_connection();
+}
+
+bool Gateway::is_own(const Address& address) const {
+  return std::ranges::count(settings_.addresses, address) > 0;
 }
 
 }  // namespace ginnel::gateway

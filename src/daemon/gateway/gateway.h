@@ -1,6 +1,5 @@
-// Carries TCP between this host's sockets and the overlay, on its own thread: outbound for the
-// proxy and `ginnel nc`, and inbound for the streams of other proxies and, without a TUN device,
-// for the served ports. See docs/design/userspace.md.
+// Carries TCP between sockets, the userspace stack and streams, on its own thread. See
+// docs/design/ports.md and userspace.md.
 //
 // Public methods are thread-safe, except for stop().
 #pragma once
@@ -30,7 +29,13 @@ class Gateway final : Overlay {
     /// Runs the following functions. Must stay alive until stop() returns.
     io::EventLoop& control_loop;
     std::function<void(const std::string&, std::function<void(NameInfo)> done)> look_up;
-    std::function<void(const Endpoint&, std::shared_ptr<StreamPipe>)> open_stream;
+    /// With a `source`, the destination is a published port of this node.
+    std::function<void(const std::optional<Address>& source, const Endpoint&,
+                       std::shared_ptr<StreamPipe>)>
+        open_stream;
+    /// Whether the address is that of a node, possibly this one.
+    std::function<bool(const Address&)> is_member;
+    std::function<void(ConstBytes packet)> send_packet;
     std::function<void(const std::string& reason)> on_stack_failure;
   };
   struct Settings {
@@ -47,22 +52,23 @@ class Gateway final : Overlay {
 
   /// The userspace stack's replacement for the TUN device, or null if the kernel's is used.
   const io::Tun* stack_device() const;
-  /// Must see all packets from the kernel's TUN device. Null without one.
+  /// Must see all packets from and to the kernel's TUN device. Null without one.
   forwarding::PacketDiverter* diverter();
   std::map<std::string_view, std::uint64_t> drops() const { return drops_.by_name(); }
   /// Applies to new connections.
   void configure(Settings settings);
+  /// Sets the ports that listeners have published at this node's addresses.
+  void set_published(std::set<std::uint16_t> ports);
   /// Connects the stream socket `client` to `target`, after sending it the outcome in `format`.
   void connect(io::Fd client, Target target, ResponseFormat format);
-  /// Likewise for a stream from the peer at `source`. `to` must have one of this node's addresses.
-  std::shared_ptr<StreamPipe> accept_stream(const Address& source, const Endpoint& to,
-                                            ResponseFormat format);
+  /// Likewise for a stream. If `target` has a source, it must be one of this node's addresses.
+  std::shared_ptr<StreamPipe> accept_stream(Target target, ResponseFormat format);
 
  private:
   struct Entry {
     std::unique_ptr<Session> session;
     io::Alarm alarm;
-    std::optional<Address> source;  // set for inbound connections
+    std::optional<Address> source;  // the peer's address, unless a client's request chose it
   };
 
   Gateway(Options options, std::unique_ptr<io::EventLoop> loop);
@@ -71,15 +77,22 @@ class Gateway final : Overlay {
   DialResult dial(const Endpoint& to) override;
   DialResult dial_preferring_stream(const Endpoint& to) override;
   DialResult dial_as(const Address& source, const Endpoint& to) override;
-  DialResult dial_served(std::uint16_t port);
+  DialResult dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) override;
+  DialResult dial_served(const Address& source, const Endpoint& to);
+  DialResult dial_stream(const std::optional<Address>& source, const Endpoint& to);
+  bool is_own(const Address& address) const;
+  bool may_use_published(const Address& source);
 
   void run();
-  void forward_to_host();
+  void open_bridge();
+  void forward_from_stack();
+  void take_over(ByteVector syn);
+  void configure_stack();
   void apply(const Settings& settings);
   void watch_proxy();
   void pause_proxy();
   void accept_proxy_client();
-  void accept_inbound(const Flow& flow, std::unique_ptr<Connection> client);
+  void accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client);
   template <class... Arguments>
   void add_session(const std::optional<Address>& source, Arguments&&... arguments);
   std::size_t count_sessions(const std::optional<Address>& source) const;
@@ -92,6 +105,7 @@ class Gateway final : Overlay {
   std::unique_ptr<TunBridge> bridge_;  // null without a TUN device
   // Only the gateway's thread uses the following members.
   Settings settings_;
+  std::set<std::uint16_t> published_;
   io::Alarm resume_proxy_ = loop_->add_alarm([this] { watch_proxy(); });
   std::uint64_t next_id_ = 0;
   std::set<std::uint64_t> woken_;

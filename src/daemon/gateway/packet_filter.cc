@@ -5,7 +5,6 @@
 namespace ginnel::gateway {
 namespace {
 
-constexpr std::uint8_t kSynFlag = 0x02;
 constexpr std::uint8_t kEndOfOptions = 0, kNoOperation = 1;  // RFC 9293 section 3.2
 
 struct IcmpNumbers {
@@ -35,7 +34,7 @@ PacketKind classify_tcp(ConstBytes segment, const Address& source) {
   const ConstBytes options = segment.first(header_bytes).subspan(dataplane::kTcpHeaderBytes);
   // lwIP negotiates no options for later segments, yet it obeys an MSS option in any of them, and
   // then fails an assertion if it has queued a larger segment.
-  if (!(flags & kSynFlag) && !options.empty()) return Unwanted();
+  if (!(flags & dataplane::kTcpSyn) && !options.empty()) return Unwanted();
   if (!are_valid_options(options)) return Unwanted();
   Reader reader(segment);
   const Endpoint remote{source, reader.u16be()};

@@ -14,6 +14,14 @@ struct Flow {
   friend auto operator<=>(const Flow&, const Flow&) = default;
 };
 
+/// The transparent stack acts for many addresses, whose flows may otherwise be equal.
+struct BoundFlow {
+  Address local;
+  Flow flow;
+
+  friend auto operator<=>(const BoundFlow&, const BoundFlow&) = default;
+};
+
 struct TcpSegment {
   Flow flow;
   std::uint32_t sequence = 0;

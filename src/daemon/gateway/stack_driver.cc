@@ -87,7 +87,7 @@ class StackDriver {
   TcpStack stack_;
   StackLink link_;
   std::list<Entry> entries_;
-  std::set<Flow> flows_;  // those that the daemon considers open
+  std::set<BoundFlow> flows_;  // those that the daemon considers open
   std::uint64_t next_id_ = 1;
   std::optional<Instant> next_tick_;
 };
@@ -143,8 +143,14 @@ bool StackDriver::handle_message(const LinkMessage& message, ConstBytes payload)
     }
     case kQuarantine: stack_.quarantine(message.address, Nanoseconds(message.value)); return true;
     case kDial: add_entry(message, stack_.dial(message.address, message.flow)); return true;
+    case kAccept:
+      flows_.insert({message.address, message.flow});
+      current_peer = &stack_.peer_of(message.address, message.flow.remote.address);
+      stack_.accept(payload);
+      current_peer = nullptr;
+      return true;
     case kFlowLost:
-      flows_.insert(message.flow);
+      flows_.insert({message.address, message.flow});
       stack_.reset_lost_flow(message.address, message.flow);
       return true;
     default: return false;
@@ -171,7 +177,7 @@ void StackDriver::receive_packets() {
 }
 
 void StackDriver::add_entry(const LinkMessage& opening, DialResult peer) {
-  flows_.insert(opening.flow);
+  flows_.insert({opening.address, opening.flow});
   auto daemon = link_.open(opening.id);
   if (!peer) return daemon->abort(peer.error());
   Entry& entry = entries_.emplace_back();
@@ -214,10 +220,10 @@ void StackDriver::tick() {
   }
   send_packets();
   if (stack_.has_packets()) return;  // they may belong to a flow that has ended
-  const std::set<Flow> open = stack_.open_flows();
-  std::erase_if(flows_, [&](const Flow& flow) {
+  const std::set<BoundFlow> open = stack_.open_flows();
+  std::erase_if(flows_, [&](const BoundFlow& flow) {
     if (open.contains(flow)) return false;
-    link_.send({.type = LinkMessage::Type::kFlowEnded, .flow = flow});
+    link_.send({LinkMessage::Type::kFlowEnded, flow.flow, flow.local});
     return true;
   });
 }

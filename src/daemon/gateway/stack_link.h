@@ -21,10 +21,11 @@ struct LinkMessage {
     kPorts,       ///< The payload lists the served ports.
     kQuarantine,  ///< Ignore `address` for `value` nanoseconds.
     kDial,        ///< Open `flow` from `address`, as the even `id`.
+    kAccept,      ///< Accept `flow` at `address`, whose SYN is the payload.
     kFlowLost,    ///< A previous process had `flow` at `address`.
     // From the stack:
     kAccepted,   ///< A peer has opened `flow` to `address`, which has the odd `id`.
-    kFlowEnded,  ///< The last packet of `flow` has been sent.
+    kFlowEnded,  ///< The last packet of `flow` at `address` has been sent.
     kDropped,    ///< The counter of Drop `id` has grown by `value`.
     kStarted,    ///< The sandbox is in place.
     kCrashed,    ///< While handling a packet of the peer at `address`.

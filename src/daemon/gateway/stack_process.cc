@@ -26,6 +26,10 @@ constexpr int kStopTimeoutMs = 250;
 constexpr std::size_t kLoggedOutputBytesMax = 2048;
 constexpr int kDiscardedPacketsMax = 4096;
 
+auto& count_of(auto& counts, const Flow& flow) {
+  return counts[(std::size_t{flow.local_port} * 31 + flow.remote.port) % counts.size()];
+}
+
 }  // namespace
 
 Result<std::unique_ptr<StackProcess>, Error> StackProcess::open(io::EventLoop& loop,
@@ -80,11 +84,26 @@ DialResult StackProcess::dial(const Address& source, const Endpoint& to) {
   Flow flow{.remote = to};
   do {
     flow.local_port = static_cast<std::uint16_t>(first_port_ + port_counter_++ % kEphemeralPorts);
-  } while (flows_.contains(flow));
-  add_flow(source, flow);
+  } while (flows_.contains({source, flow}));
+  add_flow({source, flow}, Role::kClient);
   next_id_ += 2;
   link_.send({LinkMessage::Type::kDial, flow, source, next_id_});
   return std::unique_ptr<Connection>(link_.open(next_id_));
+}
+
+void StackProcess::accept(ConstBytes syn) {
+  const auto ip = dataplane::IpPacket::parse(syn);
+  const PacketKind kind = ip ? classify(syn, *ip, {&ip->destination, 1}) : PacketKind();
+  const auto* const segment = std::get_if<TcpSegment>(&kind);
+  if (!segment) return;
+  const BoundFlow flow{ip->destination, segment->flow};
+  if (flows_.size() >= kFlowsMax || role_in(flow) == Role::kClient)
+    return drops_.count(Drop::kLimit);
+  if (!is_needed_) schedule_start();
+  // Repetitions of a SYN must not fill the backlog of the link.
+  if (role_in(flow) && link_.has_backlog()) return;
+  add_flow(flow, Role::kServer);
+  link_.send({LinkMessage::Type::kAccept, flow.flow, flow.local}, syn);
 }
 
 void StackProcess::flush() {
@@ -102,9 +121,7 @@ void StackProcess::discard_traffic() {
   for (int i = 0; i < kDiscardedPacketsMax; ++i) {
     if (::recv(packets_.first->fd(), nullptr, 0, MSG_DONTWAIT) < 0) break;
   }
-  const std::lock_guard lock(mutex_);
-  flows_.clear();
-  has_flows_ = false;
+  while (!flows_.empty()) remove_flow(BoundFlow(flows_.begin()->first));
 }
 
 void StackProcess::schedule_start() {
@@ -118,7 +135,8 @@ void StackProcess::schedule_start() {
     link_.send({.type = LinkMessage::Type::kQuarantine, .address = peer, .value = remaining});
   }
   send_configuration();
-  for (const auto& [flow, local] : flows_) link_.send({LinkMessage::Type::kFlowLost, flow, local});
+  for (const auto& [flow, role] : flows_)
+    link_.send({LinkMessage::Type::kFlowLost, flow.flow, flow.local});
 }
 
 // The addresses come last, because a new stack ignores all packets until it has them.
@@ -170,7 +188,7 @@ bool StackProcess::handle_message(const LinkMessage& message) {
     case kAccepted: return handle_accepted(message);
     case kFlowEnded:
       options_.before_flow_ends();
-      remove_flow(message.flow);
+      remove_flow({message.address, message.flow});
       return true;
     case kDropped:
       if (message.id >= DropCounters::kReasons) return false;
@@ -185,37 +203,37 @@ bool StackProcess::handle_message(const LinkMessage& message) {
 }
 
 bool StackProcess::handle_accepted(const LinkMessage& message) {
-  if (options_.mode != TcpStack::Mode::kHost || message.id % 2 == 0) return false;
+  if (message.id % 2 == 0) return false;
   auto connection = link_.open(message.id);
   if (!connection) return false;
-  if (flows_.size() >= kFlowsMax) {
+  const BoundFlow flow{message.address, message.flow};
+  if (options_.mode == TcpStack::Mode::kHost && flows_.size() < kFlowsMax)
+    add_flow(flow, Role::kServer);
+  if (role_in(flow) == Role::kServer) {
+    options_.on_accepted(flow, std::move(connection));
+  } else {
     drops_.count(Drop::kLimit);
-    return true;
   }
-  add_flow(message.address, message.flow);
-  options_.on_accepted(message.flow, std::move(connection));
   return true;
 }
 
-void StackProcess::add_flow(const Address& local, const Flow& flow) {
+void StackProcess::add_flow(const BoundFlow& flow, Role role) {
   const std::lock_guard lock(mutex_);
-  flows_[flow] = local;
+  if (flows_.insert_or_assign(flow, role).second) ++count_of(flow_counts_, flow.flow);
   has_flows_ = true;
 }
 
-void StackProcess::remove_flow(const Flow& flow) {
+void StackProcess::remove_flow(const BoundFlow& flow) {
   const std::lock_guard lock(mutex_);
-  flows_.erase(flow);
+  if (flows_.erase(flow) > 0) --count_of(flow_counts_, flow.flow);
   has_flows_ = !flows_.empty();
 }
 
-// The port range keeps almost all other traffic away from the lock.
-bool StackProcess::has_flow(const Address& local, const Flow& flow) const {
-  if (flow.local_port < first_port_ || flow.local_port >= first_port_ + kEphemeralPorts)
-    return false;
+std::optional<StackProcess::Role> StackProcess::role_in(const BoundFlow& flow) const {
+  if (count_of(flow_counts_, flow.flow) == 0) return std::nullopt;
   const std::lock_guard lock(mutex_);
   const auto found = flows_.find(flow);
-  return found != flows_.end() && found->second == local;
+  return found == flows_.end() ? std::nullopt : std::optional(found->second);
 }
 
 // Returns how it ended. The child can neither delay SIGKILL nor pass its pipe to another process.

@@ -23,10 +23,12 @@ class StackProcess {
   /// Beyond this, dial() fails and inbound connections are reset.
   static constexpr std::size_t kFlowsMax = 8192;
 
+  enum class Role : std::uint8_t { kClient, kServer };
+
   struct Options {
     TcpStack::Mode mode;
-    std::function<void(const Flow&, std::unique_ptr<Connection>)> on_accepted;
-    /// The last chance to read a flow's packets from device() while has_flow() is true.
+    std::function<void(const BoundFlow&, std::unique_ptr<Connection>)> on_accepted;
+    /// The last chance to read a flow's packets from device() while role_in() finds it.
     std::function<void()> before_flow_ends;
     std::function<void(const std::string& reason)> on_failure;
   };
@@ -38,10 +40,12 @@ class StackProcess {
   /// Gives the child a moment to reset its connections, and ends it.
   void stop();
 
-  /// Sets the addresses and listening ports for Mode::kHost.
+  /// Sets this node's addresses, and the listening ports for Mode::kHost.
   void configure(std::vector<Address> addresses, std::set<std::uint16_t> ports);
   /// Errors: ENOBUFS. The connection reports those of TcpStack::dial().
   DialResult dial(const Address& source, const Endpoint& to);
+  /// Makes the transparent stack accept the connection that the packet `syn` opens.
+  void accept(ConstBytes syn);
   /// Call at the end of each loop iteration. May wake connections.
   void flush();
 
@@ -49,8 +53,8 @@ class StackProcess {
   const io::Tun& device() const { return *packets_.second; }
   /// Whether any connection is open. Thread-safe.
   bool has_flows() const { return has_flows_; }
-  /// Whether dial() has opened this flow, and it has not ended. Thread-safe.
-  bool has_flow(const Address& local, const Flow& flow) const;
+  /// The stack's side of a flow, unless that is unknown or has ended. Thread-safe.
+  std::optional<Role> role_in(const BoundFlow& flow) const;
 
  private:
   StackProcess(io::EventLoop& loop, DropCounters& drops, Options options, io::Tun::Pair packets);
@@ -62,8 +66,8 @@ class StackProcess {
   Result<void, Error> spawn();
   bool handle_message(const LinkMessage& message);
   bool handle_accepted(const LinkMessage& message);
-  void add_flow(const Address& local, const Flow& flow);
-  void remove_flow(const Flow& flow);
+  void add_flow(const BoundFlow& flow, Role role);
+  void remove_flow(const BoundFlow& flow);
   std::string kill_child();
   void restart(const std::string& reason);
 
@@ -86,8 +90,10 @@ class StackProcess {
   StackLink link_;
 
   std::atomic<bool> has_flows_{false};
-  mutable std::mutex mutex_;       // held to change flows_, and by other threads to read it
-  std::map<Flow, Address> flows_;  // the local address of each
+  mutable std::mutex mutex_;  // held to change flows_, and by other threads to read it
+  std::map<BoundFlow, Role> flows_;
+  // Counts the flows by a hash of their ports, to keep almost all other traffic away from the lock.
+  std::array<std::atomic<std::uint16_t>, 4096> flow_counts_{};
 };
 
 }  // namespace ginnel::gateway

@@ -75,7 +75,7 @@ class StackProcessTest : public ::testing::Test {
   std::unique_ptr<StackProcess> stack = *StackProcess::open(
       *loop, drops,
       {.mode = TcpStack::Mode::kHost,
-       .on_accepted = [](const Flow&, std::unique_ptr<Connection>) {},
+       .on_accepted = [](const BoundFlow&, std::unique_ptr<Connection>) {},
        .before_flow_ends = [] {},
        .on_failure = [this](const std::string& reason) { failures.push_back(reason); }});
   ByteVector buffer = ByteVector(io::kTunBufferBytes);
@@ -134,9 +134,9 @@ TEST_F(StackProcessTest, BridgePassesOnlyTheSegmentsOfDialedFlows) {
   const Endpoint service{kPeerAddress, 22};
   const auto connection = *stack->dial(kOwnAddress, service);
   const io::Tun::Pair tun = *io::Tun::open_socket_pair();
-  TunBridge bridge(*stack, *tun.first, drops);
+  TunBridge bridge(*stack, *tun.first, drops, {});
   ASSERT_TRUE(run_until([&] {
-    bridge.forward_to_host();
+    bridge.forward_from_stack();
     return tun.second->read(buffer).size > 0;
   }));
   const Endpoint source{kOwnAddress, dataplane::u16be_at(buffer, io::kVnetHeaderBytes + 20)};
@@ -147,7 +147,7 @@ TEST_F(StackProcessTest, BridgePassesOnlyTheSegmentsOfDialedFlows) {
   ::dup2(packets.second->fd(), stack->device().fd());
   const auto passes = [&](ConstBytes read) {
     packets.first->write({&read, 1});
-    bridge.forward_to_host();
+    bridge.forward_from_stack();
     return tun.second->read(buffer).size > 0;
   };
   const auto segment = [](const Endpoint& from, const Endpoint& to) {

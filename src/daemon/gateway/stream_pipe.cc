@@ -87,6 +87,11 @@ std::unique_ptr<Connection> StreamPipe::make_connection() {
   return std::make_unique<StreamConnection>(shared_from_this());
 }
 
+void StreamPipe::fail(int error) {
+  with_state([&](State& state) { state.finish_connecting(error); });
+  wake(gateway);
+}
+
 // Each end has at most one task in its loop's queue.
 void StreamPipe::wake(End& end) {
   if (end.is_woken.exchange(true)) return;

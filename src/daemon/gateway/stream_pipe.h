@@ -41,6 +41,12 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
     std::size_t in_flight = 0;  ///< The stream's unacknowledged bytes.
     bool is_abandoned = false;  ///< The Connection has been destroyed.
     int error = 0;              ///< An errno value.
+
+    void finish_connecting(int outcome) {
+      is_connecting = false;
+      error = outcome;
+      if (error != 0) from_peer.end = Connection::Status::kFailed;
+    }
   };
 
   struct End {
@@ -54,6 +60,8 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
 
   /// Returns the gateway's end. Call once, on its thread.
   std::unique_ptr<Connection> make_connection();
+  /// Reports that connecting has failed with the errno value `error`. Thread-safe.
+  void fail(int error);
   /// Schedules the waker of `end`. Thread-safe.
   void wake(End& end);
   /// Calls `function` with the locked state. Thread-safe.

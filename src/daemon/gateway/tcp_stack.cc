@@ -45,10 +45,10 @@ Flow flow_of(const tcp_pcb& pcb) {
   return {pcb.local_port, {remote_address(pcb), pcb.remote_port}};
 }
 
-tcp_pcb* find_pcb(tcp_pcb* list, const Flow& flow) {
+tcp_pcb* find_pcb(tcp_pcb* list, const Address& local, const Flow& flow) {
   for (tcp_pcb* pcb = list; pcb; pcb = pcb->next) {
     if (pcb->local_port == flow.local_port && pcb->remote_port == flow.remote.port &&
-        remote_address(*pcb) == flow.remote.address)
+        remote_address(*pcb) == flow.remote.address && from_lwip(pcb->local_ip) == local)
       return pcb;
   }
   return nullptr;
@@ -97,8 +97,8 @@ void detect_dead_peers() {
 }
 
 // lwIP ignores ICMP errors. Like Linux, let them end a connection attempt (RFC 5461 section 4).
-void handle_unreachable(const Unreachable& error) {
-  const tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, error.flow);
+void handle_unreachable(const Address& local, const Unreachable& error) {
+  const tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, local, error.flow);
   if (!pcb || pcb->state != SYN_SENT || pcb->lastack != error.sequence) return;
   static_cast<StackConnection*>(pcb->callback_arg)
       ->abandon(error.is_prohibited ? EACCES : EHOSTUNREACH);
@@ -159,7 +159,28 @@ void TcpStack::assume_address(const Address& address) {
   interface_->ip6_addr_state[0] = IP6_ADDR_PREFERRED;
 }
 
+// Gives the transparent stack an address during one call. An address can be local in one flow and
+// remote in another, and lwIP would loop the other flow's packets back. Between calls, the stack
+// therefore has the dummy addresses of RFC 7600 and RFC 6666.
+class TcpStack::AssumedAddress {
+ public:
+  AssumedAddress(TcpStack& stack, const Address& address) : stack_(stack) {
+    if (stack_.mode_ == Mode::kTransparent) stack_.assume_address(address);
+  }
+  AssumedAddress(const AssumedAddress&) = delete;
+  ~AssumedAddress() {
+    if (stack_.mode_ != Mode::kTransparent) return;
+    stack_.assume_address(Address::v4(192, 0, 0, 8));
+    stack_.assume_address(Address{{0x01, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}});
+  }
+
+ private:
+  TcpStack& stack_;
+};
+
 void TcpStack::set_addresses(const std::vector<Address>& addresses) {
+  node_addresses_ = addresses;
+  if (mode_ == Mode::kTransparent) return;
   addresses_ = addresses;
   for (const Address& address : addresses_) {
     const ip_addr_t own = to_lwip(address);
@@ -203,12 +224,12 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
 DialResult TcpStack::dial(const Address& local, const Flow& flow) {
   if (mode_ == Mode::kTransparent) {
     if (quarantined_.contains(local) || !has_capacity(local)) return Fail(ENOBUFS);
-    assume_address(local);
   }
+  const AssumedAddress assumed(*this, local);
   const Endpoint& to = flow.remote;
   if (!is_routable(to.address) || std::ranges::count(addresses_, to.address) > 0)
     return Fail(ENETUNREACH);
-  if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, flow)) tcp_abort(previous);
+  if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, local, flow)) tcp_abort(previous);
   limit_time_wait();
   const ip_addr_t source = to_lwip(local), remote = to_lwip(to.address);
   tcp_pcb* const pcb = tcp_new_ip_type(remote.type);
@@ -224,12 +245,36 @@ DialResult TcpStack::dial(const Address& local, const Flow& flow) {
   return out;
 }
 
+void TcpStack::accept(ConstBytes syn) {
+  const auto ip = dataplane::IpPacket::parse(syn);
+  if (!ip || syn.size() > kInputPacketBytesMax) return;
+  if (quarantined_.contains(peer_of(ip->destination, ip->source)))
+    return drops_.count(Drop::kQuarantined);
+  const AssumedAddress assumed(*this, ip->destination);
+  const PacketKind kind = classify(syn, *ip, addresses_);
+  const auto* const segment = std::get_if<TcpSegment>(&kind);
+  if (!segment || segment->flow.local_port == 0) return;
+  const std::uint16_t port = segment->flow.local_port;
+  if (!listeners_.contains(port)) listeners_[port] = listen(port);
+  handle_segment(syn, ip->destination, *segment);
+}
+
+// lwIP aborts a handshake whose listener is gone.
+void TcpStack::close_idle_listeners() {
+  std::set<std::uint16_t> needed;
+  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
+    if (pcb->state == SYN_RCVD && listeners_.contains(pcb->local_port))
+      needed.insert(pcb->local_port);
+  }
+  set_listening_ports(needed);
+}
+
 // A reset needs the right sequence number. The other end responds to a wrong one with an ACK, to
 // which lwIP responds with that reset (RFC 9293 section 3.5.1).
 void TcpStack::reset_lost_flow(const Address& local, const Flow& flow) {
   // The previous stack may have reported anything, which must not crash this one too.
   const Address& remote = flow.remote.address;
-  if (mode_ == Mode::kTransparent) assume_address(local);
+  const AssumedAddress assumed(*this, local);
   if (std::ranges::count(addresses_, local) == 0 || local.is_v4() != remote.is_v4()) return;
   if (!is_routable(remote) || remote == local) return;
   tcp_pcb pcb{};
@@ -241,20 +286,27 @@ void TcpStack::reset_lost_flow(const Address& local, const Flow& flow) {
   tcp_keepalive(&pcb);
 }
 
-std::set<Flow> TcpStack::open_flows() const {
-  std::set<Flow> out;
-  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) out.insert(flow_of(*pcb));
+std::set<BoundFlow> TcpStack::open_flows() const {
+  std::set<BoundFlow> out;
+  for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next)
+    out.insert({from_lwip(pcb->local_ip), flow_of(*pcb)});
   return out;
 }
 
 const Address& TcpStack::peer_of(const dataplane::TunPacket& packet) const {
-  return mode_ == Mode::kHost ? packet.ip().source : packet.ip().destination;
+  return peer_of(packet.ip().destination, packet.ip().source);
+}
+
+const Address& TcpStack::peer_of(const Address& destination, const Address& source) const {
+  const bool is_to_node =
+      mode_ == Mode::kHost || std::ranges::count(node_addresses_, destination) > 0;
+  return is_to_node ? source : destination;
 }
 
 void TcpStack::handle_packet(const dataplane::TunPacket& packet) {
   const Address& peer = peer_of(packet);
   if (quarantined_.contains(peer)) return drops_.count(Drop::kQuarantined);
-  if (mode_ == Mode::kTransparent) assume_address(peer);
+  const AssumedAddress assumed(*this, packet.ip().destination);
   if (packet.segment_bytes(0) > kInputPacketBytesMax) return drops_.count(Drop::kUnsupported);
   if (packet.segments() > 1 && try_input_whole(packet)) return;
   std::array<std::byte, kInputPacketBytesMax> buffer;
@@ -268,7 +320,7 @@ bool TcpStack::try_input_whole(const dataplane::TunPacket& packet) {
   const PacketKind kind = classify(packet.bytes(), packet.ip(), addresses_);
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment || packet.bytes().size() > UINT16_MAX) return false;
-  tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, segment->flow);
+  tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, packet.ip().destination, segment->flow);
   if (!pcb || pcb->ooseq || pcb->rcv_nxt != segment->sequence) return false;
   if (passes_guard(*pcb, *segment)) input_whole(packet);
   return true;
@@ -278,8 +330,10 @@ void TcpStack::handle_single(ConstBytes packet) {
   const auto ip = dataplane::IpPacket::parse(packet);
   if (!ip) return;
   const PacketKind kind = classify(packet, *ip, addresses_);
-  if (const auto* segment = std::get_if<TcpSegment>(&kind)) handle_segment(packet, *segment);
-  if (const auto* error = std::get_if<Unreachable>(&kind)) handle_unreachable(*error);
+  if (const auto* segment = std::get_if<TcpSegment>(&kind))
+    handle_segment(packet, ip->destination, *segment);
+  if (const auto* error = std::get_if<Unreachable>(&kind))
+    handle_unreachable(ip->destination, *error);
   if (std::holds_alternative<Stateless>(kind)) input(packet);
   if (std::holds_alternative<Unwanted>(kind)) drops_.count(Drop::kUnsupported);
 }
@@ -290,25 +344,25 @@ bool TcpStack::passes_guard(tcp_pcb& pcb, const TcpSegment& segment) {
   return false;
 }
 
-void TcpStack::handle_segment(ConstBytes packet, const TcpSegment& segment) {
-  tcp_pcb* pcb = find_pcb(tcp_active_pcbs, segment.flow);
-  if (!pcb && segment.has(TCP_SYN) && !admit(segment.flow)) return;
+void TcpStack::handle_segment(ConstBytes packet, const Address& local, const TcpSegment& segment) {
+  tcp_pcb* pcb = find_pcb(tcp_active_pcbs, local, segment.flow);
+  if (!pcb && segment.has(TCP_SYN) && !admit(local, segment.flow)) return;
   if (pcb && !passes_guard(*pcb, segment)) return;
   input(packet);
-  pcb = find_pcb(tcp_active_pcbs, segment.flow);
+  pcb = find_pcb(tcp_active_pcbs, local, segment.flow);
   if (pcb && skip_entries(pcb->ooseq, kOutOfOrderMax)) {
     drops_.count(Drop::kQueueFull);
     tcp_free_ooseq(pcb);
   }
 }
 
-bool TcpStack::admit(const Flow& flow) {
+bool TcpStack::admit(const Address& local, const Flow& flow) {
   // lwIP would ignore a client that reuses its port (RFC 1122 section 4.2.2.13). The tunnel rejects
   // replayed packets, so this is not an old duplicate.
-  if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, flow)) tcp_abort(previous);
+  if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, local, flow)) tcp_abort(previous);
   if (!listeners_.contains(flow.local_port)) return true;  // lwIP responds with a reset
   limit_time_wait();
-  return has_capacity(flow.remote.address);
+  return has_capacity(peer_of(local, flow.remote.address));
 }
 
 bool TcpStack::has_capacity(const Address& peer) {
@@ -316,7 +370,7 @@ bool TcpStack::has_capacity(const Address& peer) {
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (mode_ == Mode::kHost && !pcb->listener) continue;
     ++total;
-    if (from_lwip(mode_ == Mode::kHost ? pcb->remote_ip : pcb->local_ip) == peer) ++from_address;
+    if (peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer) ++from_address;
   }
   if (total < kInboundMax && from_address < kInboundPerAddressMax) return true;
   drops_.count(Drop::kLimit);
@@ -352,6 +406,7 @@ void TcpStack::tick() {
   for (auto& [address, remaining] : quarantined_) remaining -= kTickInterval;
   std::erase_if(quarantined_, [](const auto& entry) { return entry.second <= 0s; });
   for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
+  if (mode_ == Mode::kTransparent) close_idle_listeners();
   const u32_t before = tcp_ticks;
   tcp_tmr();
   if (tcp_ticks != before) detect_dead_peers();

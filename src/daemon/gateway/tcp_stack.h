@@ -43,7 +43,7 @@ class TcpStack {
 
   enum class Mode : std::uint8_t {
     kHost,         ///< Has this node's addresses.
-    kTransparent,  ///< Acts for any address, and does not listen.
+    kTransparent,  ///< Acts for any address, in the flows that it is given.
   };
 
   struct Accepted {
@@ -56,7 +56,7 @@ class TcpStack {
   TcpStack(const TcpStack&) = delete;
   ~TcpStack();
 
-  /// Takes one address per family. Connections of a previous address fail.
+  /// Takes this node's address of each family. In Mode::kHost, connections of a previous one fail.
   void set_addresses(const std::vector<Address>& addresses);
   /// Other ports refuse new connections. Established connections are not affected.
   void set_listening_ports(const std::set<std::uint16_t>& ports);
@@ -65,12 +65,15 @@ class TcpStack {
   /// Errors: ENETUNREACH (the destination is local or not unicast), EADDRNOTAVAIL, ENOMEM, and in
   /// transparent mode ENOBUFS (an inbound limit, or quarantine).
   DialResult dial(const Address& local, const Flow& flow);
+  /// Handles a SYN as if its port were listening. Mode::kTransparent only.
+  void accept(ConstBytes syn);
   /// Makes one attempt to reset the other end of a connection that a previous stack had.
   void reset_lost_flow(const Address& local, const Flow& flow);
   /// Excludes those in TIME-WAIT.
-  std::set<Flow> open_flows() const;
+  std::set<BoundFlow> open_flows() const;
 
   /// The address of the peer that is responsible for an incoming packet.
+  const Address& peer_of(const Address& destination, const Address& source) const;
   const Address& peer_of(const dataplane::TunPacket& packet) const;
   void handle_packet(const dataplane::TunPacket& packet);
   /// Call every kTickInterval while needs_ticks().
@@ -84,14 +87,17 @@ class TcpStack {
   bool has_packets() const { return !packets_.empty(); }
 
  private:
+  class AssumedAddress;
+
   void assume_address(const Address& address);
+  void close_idle_listeners();
   bool has_capacity(const Address& peer);
   bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
   bool try_input_whole(const dataplane::TunPacket& packet);
   void handle_single(ConstBytes packet);
-  void handle_segment(ConstBytes packet, const TcpSegment& segment);
-  bool admit(const Flow& flow);
+  void handle_segment(ConstBytes packet, const Address& local, const TcpSegment& segment);
+  bool admit(const Address& local, const Flow& flow);
   void input(ConstBytes packet);
   void input_whole(const dataplane::TunPacket& packet);
   void output(const pbuf& packet);
@@ -99,7 +105,8 @@ class TcpStack {
   DropCounters& drops_;
   const Mode mode_;
   std::unique_ptr<netif> interface_;
-  std::vector<Address> addresses_;
+  std::vector<Address> node_addresses_;
+  std::vector<Address> addresses_;  // the same, or in Mode::kTransparent the assumed one
   std::map<std::uint16_t, tcp_pcb*> listeners_;
   std::map<Address, Nanoseconds> quarantined_;  // the time that remains
   std::deque<Accepted> accepted_;

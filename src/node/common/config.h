@@ -113,6 +113,8 @@ struct Config : Settings {
   std::optional<swim::Config> gossip;
   // The driver encrypts and decrypts data on its own threads; see ForwardingControl.
   bool forwarding_threads = false;
+  // The driver consumes TunPacket events. Otherwise the node refuses the packets that it receives.
+  bool has_ip_stack = true;
   std::string software_version{};  // reported to hubs
 };
 

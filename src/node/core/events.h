@@ -74,6 +74,7 @@ struct StreamId {
   Id peer;
   bool locally_initiated = false;
   std::uint64_t number = 0;
+  bool is_local = false;  // see LocalStreams
   friend auto operator<=>(const StreamId&, const StreamId&) = default;
 };
 // The result of opening a stream.
@@ -85,7 +86,11 @@ struct StreamOpened {
 struct StreamIncoming {
   StreamId id;
   std::string channel;
+  // Set if a local program wants the daemon to make a TCP connection to this node's host.
+  std::optional<Id> host{};
 };
+// The result of Streams::take_address_ports() has changed since it was last called.
+struct PortsChanged {};
 // A blocked read can now return data, EOF or an error.
 struct StreamReadable {
   StreamId id;
@@ -230,7 +235,8 @@ using EventVariant =
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
-                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished, RequestCanceled>;
+                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished, RequestCanceled,
+                 PortsChanged>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

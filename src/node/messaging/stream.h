@@ -81,6 +81,7 @@ struct PendingOpen {
   Instant resolve_deadline;    // fail if the name is still unknown
   std::optional<StreamId> id;  // set once the request is sent
   std::optional<ListenerSearch> search{};
+  std::optional<Id> peer{};  // of the latest attempt
 };
 
 }  // namespace ginnel::node

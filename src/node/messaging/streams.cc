@@ -12,7 +12,7 @@
 
 #include "node/messaging/record_table.h"
 #include "proto/wire/acknowledgement.h"
-#include "proto/wire/proxy_stream.h"
+#include "proto/wire/port_stream.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -101,6 +101,7 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
 }
 
 void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
+  if (reason.code == Errc::kNotServed && (open_own_port(call) || redirect_to_host(call))) return;
   PendingOpen& pending = pending_opens_.at(call);
   if (!pending.search || !pending.search->choice) return complete_open(call, Fail(reason));
   if (pending.id) retire(*std::exchange(pending.id, std::nullopt));
@@ -177,6 +178,10 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
       return peer.error();
     return std::nullopt;
   }
+  pending.peer = *peer;
+  // fail_attempt() goes on to this node's own ports.
+  if (*peer == self_.id && wire::PortChannel::parse(pending.channel))
+    return reset_error(Code::kNotServed, pending.channel);
   if (*peer == self_.id) return Error{Errc::kUsage, "a node cannot open a stream to itself", ""};
   if (auto denied = acl_->check_stream(self_.id, *peer, {KcpStreamKind::kStream, pending.channel}))
     return denied;
@@ -184,6 +189,7 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   if (!session) return std::nullopt;
   wake(*session);
   if (!session->is_ready() || !session->messages.channels) return std::nullopt;
+  if (auto error = check_port_version(*session, pending.channel)) return error;
   if (!has_capacity(*session, pending.channel)) return limit_error(*session, pending.channel);
   pending.id = StreamId{*peer, true, ids_.allocate()};
   session->messages.channels->open_stream(outgoing_key(*pending.id, pending.channel));
@@ -225,6 +231,7 @@ void Streams::retry_pending_opens(Instant now) {
 }
 
 void Streams::handle_timeout(Instant now) {
+  has_redirected_opens_ = false;
   if (pending_opens_.empty()) return;
   retry_pending_opens(now);
   std::vector<std::uint64_t> expired;
@@ -254,18 +261,18 @@ Streams::PendingOpens::iterator Streams::find_pending_open(const StreamId& id) {
                               [&](const auto& entry) { return entry.second.id == id; });
 }
 
-void Streams::handle_opened(Session& session, const KcpStreamKey& kcp_stream) {
+void Streams::handle_opened(Instant now, Session& session, const KcpStreamKey& kcp_stream) {
   if (!session.id) return;
   const StreamId id{*session.id, kcp_stream.kind == KcpStreamKind::kStreamReverse,
                     kcp_stream.stream};
   if (id.locally_initiated) return handle_accepted(id, kcp_stream);
-  if (reset_if_denied(id, kcp_stream.channel)) return;
-  const std::string subscription = wire::parse_proxy_channel(kcp_stream.channel)
-                                       ? std::string(wire::kProxyChannelPrefix)
-                                       : kcp_stream.channel;
-  if (!subscriptions_.contains({KcpStreamKind::kStream, subscription})) {
+  // Compatibility with 0.3: after this code, its proxy uses packets and its `forward` gives up.
+  if (const auto error = check_port_version(session, kcp_stream.channel)) {
+    warn_rate_limited(now, session, std::string(code_name(error->code)), error->text);
     return send_reset(id, kcp_stream.channel, Code::kNotServed);
   }
+  if (reset_if_denied(id, kcp_stream.channel)) return;
+  if (!is_served(kcp_stream.channel)) return send_reset(id, kcp_stream.channel, Code::kNotServed);
   if (streams_.contains(id)) return;
   if (!has_capacity(session, kcp_stream.channel))
     return send_reset(id, kcp_stream.channel, Code::kRejected);
@@ -293,6 +300,7 @@ void Streams::unsubscribe(std::string_view channel) {
 }
 
 bool Streams::accept(const StreamId& id) {
+  if (id.is_local) return true;
   const auto it = streams_.find(id);
   Channels* channels = it != streams_.end() && !it->second.peer_read ? use_channels(id) : nullptr;
   if (!channels || is_at_legacy_limit(*find(id.peer))) {
@@ -304,6 +312,7 @@ bool Streams::accept(const StreamId& id) {
 }
 
 void Streams::reject(const StreamId& id, Code code) {
+  if (id.is_local) return local_.reject(id, reset_error(code, ""));
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   if (!it->second.error) send_reset(id, it->second.channel, code);
@@ -320,6 +329,7 @@ void Streams::cancel(std::uint64_t call) {
 }
 
 std::optional<Instant> Streams::next_timeout() const {
+  if (has_redirected_opens_) return Instant();
   std::optional<Instant> out;
   for (const auto& [call, pending] : pending_opens_) {
     out = earlier(out, pending.deadline);
@@ -344,6 +354,7 @@ Channels* Streams::use_channels(const StreamId& id) {
 
 Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
                                           const Payload& owner) {
+  if (id.is_local) return local_.write(id, data);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   Stream& stream = it->second;
@@ -372,6 +383,7 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
 }
 
 Result<ByteVector, Error> Streams::take(const StreamId& id) {
+  if (id.is_local) return local_.take(id);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   Stream& stream = it->second;
@@ -403,6 +415,7 @@ Result<ByteVector, Error> Streams::take(const StreamId& id) {
 }
 
 Result<void, Error> Streams::finish(const StreamId& id) {
+  if (id.is_local) return local_.finish(id);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return Fail(stream_closed_error());
   if (it->second.error) return Fail(*it->second.error);
@@ -421,6 +434,7 @@ void Streams::send_fin(const StreamId& id, Stream& stream) {
 }
 
 void Streams::stop_reading(const StreamId& id, std::uint64_t unread) {
+  if (id.is_local) return local_.stop_reading(id, unread);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   Stream& stream = it->second;
@@ -430,6 +444,7 @@ void Streams::stop_reading(const StreamId& id, std::uint64_t unread) {
 }
 
 void Streams::reset(const StreamId& id, std::uint64_t unread, const std::optional<Error>& reason) {
+  if (id.is_local) return local_.reset(id, unread, reason);
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
   Stream& stream = it->second;
@@ -442,6 +457,7 @@ void Streams::reset(const StreamId& id, std::uint64_t unread, const std::optiona
 }
 
 void Streams::release(const StreamId& id, std::uint64_t unread) {
+  if (id.is_local) return local_.release(id, unread);
   const auto it = streams_.find(id);
   if (it == streams_.end() || it->second.released) return;
   Stream& stream = it->second;
@@ -462,6 +478,7 @@ std::size_t Streams::unacknowledged(const StreamId& id) const {
 }
 
 bool Streams::is_terminated(const StreamId& id) const {
+  if (id.is_local) return local_.is_terminated(id);
   const auto it = streams_.find(id);
   return it == streams_.end() || it->second.is_terminated();
 }
@@ -533,6 +550,11 @@ std::optional<Error> Streams::reset_if_denied(const StreamId& id, const std::str
 }
 
 void Streams::enforce_acl() {
+  local_.reset_if([&](const StreamId& id, const std::string& channel) {
+    const KcpStreamKey key{KcpStreamKind::kStream, channel};
+    return id.locally_initiated ? acl_->check_stream(self_.id, id.peer, key)
+                                : acl_->check_stream(id.peer, self_.id, key);
+  });
   for (auto next = streams_.begin(); next != streams_.end();) {
     const StreamId id = next->first;
     Stream& stream = (next++)->second;

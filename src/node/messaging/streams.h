@@ -6,6 +6,7 @@
 //   streams.release(id);
 #pragma once
 #include "base/per_peer_quota.h"
+#include "node/messaging/local_streams.h"
 #include "node/messaging/message_ids.h"
 #include "node/messaging/stream.h"
 #include "node/messaging/stream_quota.h"
@@ -50,18 +51,35 @@ class Streams : Component {
   // Drops the application's handle. Resets the stream unless finish() was called.
   void release(const StreamId& id, std::uint64_t unread = 0);
   // The stream must not have been released.
-  const StreamProgress& progress(const StreamId& id) const { return streams_.at(id); }
+  const StreamProgress& progress(const StreamId& id) const {
+    return id.is_local ? local_.progress(id) : streams_.at(id);
+  }
   std::size_t unacknowledged(const StreamId& id) const;
   // Returns true after a reset, or once both sides have finished and all data was read.
   bool is_terminated(const StreamId& id) const;
   // Returns true if a stream waits for the peer, whose liveness must then be probed.
   bool has_open(const Id& peer) const;
 
+  // --- TCP ports (docs/design/ports.md)
+
+  // What carries the TCP of this node's host. A daemon handles each StreamIncoming that has `host`,
+  // and those from other nodes whose wire::PortChannel is by address.
+  enum class HostStack : std::uint8_t { kNone, kUserspace, kKernel };
+  void set_host_stack(HostStack stack) { host_stack_ = stack; }
+  // Lets connections to this node's addresses reach a subscribed port too. Reference-counted.
+  void publish_by_address(std::uint16_t port);
+  void withdraw_by_address(std::uint16_t port);
+  bool is_published_by_address(std::uint16_t port) const { return address_ports_.contains(port); }
+  std::set<std::uint16_t> take_address_ports();
+  // Opens a local stream to such a port for a connection from `caller`, whose identity the server
+  // sees. Errors: kDenied, kNotServed, kLimit.
+  Result<StreamId, Error> open_published(const Id& caller, const Endpoint& to);
+
   // --- Node events
 
   // Call when a name resolves or a session is established.
   void retry_pending_opens(Instant now);
-  void handle_opened(Session& session, const KcpStreamKey& kcp_stream);
+  void handle_opened(Instant now, Session& session, const KcpStreamKey& kcp_stream);
   // Called when a KCP stream becomes readable (`incoming`) or writable.
   void handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming);
   void handle_reset(Session& session, const wire::StreamReset& message);
@@ -100,6 +118,14 @@ class Streams : Component {
   void discard_salvaged(const StreamId& id, Stream& stream);
   std::optional<Error> reset_if_denied(const StreamId& id, const std::string& channel);
   void fail_stream(const StreamId& id, Stream& stream, const Error& reason);
+  void report_ports();
+  bool is_served(const std::string& channel) const;
+  bool open_own_port(std::uint64_t call);
+  bool redirect_to_host(std::uint64_t call);
+  Result<StreamId, Error> connect_locally(const Id& caller, const Id& callee,
+                                          const std::string& channel,
+                                          const std::optional<Id>& host);
+  std::optional<Error> check_port_version(const Session& session, const std::string& channel) const;
 
   Service<NameResolver> names_;
   Service<SessionOpener> opener_;
@@ -109,6 +135,11 @@ class Streams : Component {
   std::map<StreamId, Stream> streams_;
   StreamQuota quota_;  // counts streams_, including failed ones that the application still holds
   PendingOpens pending_opens_;  // by call
+  LocalStreams local_{out_, quota_};
+  HostStack host_stack_ = HostStack::kNone;
+  std::map<std::uint16_t, std::size_t> address_ports_;
+  bool has_reported_ports_ = false;    // PortsChanged has been emitted
+  bool has_redirected_opens_ = false;  // they are to be sent now
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

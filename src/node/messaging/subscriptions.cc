@@ -4,14 +4,11 @@
 
 #include "base/peer_spec.h"
 #include "base/route_rule.h"
-#include "proto/wire/proxy_stream.h"
 
 namespace ginnel::node {
 namespace {
 
-bool is_advertised(const KcpStreamKey& key) {
-  return !is_reserved_channel(key.channel) && key.channel != wire::kProxyChannelPrefix;
-}
+bool is_advertised(const KcpStreamKey& key) { return !is_reserved_channel(key.channel); }
 
 }  // namespace
 

@@ -423,6 +423,7 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.version_min = requirement_of(records_.level()).wire_version;
+  if (!config_.has_ip_stack) hello.features |= wire::kNoIpStack;
   hello.chain = self_.chain;
   hello.records_digest = records_.digest();
   if (session.is_to_hub() || (session.id && session.id->is_hub()))

@@ -31,6 +31,7 @@ void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_p
   const bool is_old_incarnation = epoch_changed && remote.epoch <= max_peer_epoch_;
   saw_other_incarnation_ = saw_other_incarnation_ || epoch_changed;
   peer_epoch_ = remote.epoch;
+  peer_has_ip_stack_ = (remote.features & wire::kNoIpStack) == 0;
   max_peer_epoch_ = std::max(max_peer_epoch_, remote.epoch);
   we_accepted_peer_ = true;
   deadline_.reset();

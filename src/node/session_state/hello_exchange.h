@@ -74,6 +74,8 @@ class HelloExchange {
   const wire::Negotiated& negotiated() const { return negotiated_; }
   void set_negotiated(const wire::Negotiated& negotiated) { negotiated_ = negotiated; }
 
+  // False for a program's embedded node, unless it runs 0.3.
+  bool peer_has_ip_stack() const { return peer_has_ip_stack_; }
   bool we_accepted_peer() const { return we_accepted_peer_; }
   bool is_complete() const { return peer_accepted_us_ && we_accepted_peer_; }
   /// Whether a HELLO from the peer has ever been accepted. Not reset by start().
@@ -94,6 +96,7 @@ class HelloExchange {
   std::uint64_t max_peer_epoch_ = 0;
   Instant key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
+  bool peer_has_ip_stack_ = true;
   bool challenging_ = false;
   bool send_once_ = false;
   bool peer_accepted_us_ = false;

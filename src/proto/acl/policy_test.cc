@@ -41,8 +41,11 @@ TEST(Rule, ChannelWildcardExcludesFilesAndForwards) {
   EXPECT_TRUE(all.covers(Service::stream("logs")));
   EXPECT_FALSE(all.covers(Service::stream("ginnel.files")));
   EXPECT_FALSE(all.covers(Service::stream("tcp:22")));
-  EXPECT_EQ(Service::stream("ginnel.tcp:[fd00::1]:22").text(), "tcp/22");
-  EXPECT_TRUE(Service::parse("tcp/22")->covers(Service::stream("tcp:22")));
+  EXPECT_EQ(Service::stream("tcp:22/ip6").text(), "tcp/22");
+  for (const char* channel : {"tcp:22", "tcp:22/ip4", "tcp:22/ip6"})
+    EXPECT_TRUE(Service::parse("tcp/22")->covers(Service::stream(channel))) << channel;
+  for (const char* channel : {"tcp:", "tcp:22/", "tcp:22/ip5", "tcp:65558", "tcp:-22"})
+    EXPECT_FALSE(Service::parse("tcp/*")->covers(Service::stream(channel))) << channel;
   EXPECT_FALSE(Service::parse("channel/job")->covers(Service::messages("jobs")));
 }
 

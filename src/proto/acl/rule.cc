@@ -6,7 +6,7 @@
 #include "proto/wire/fields.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/lock.h"
-#include "proto/wire/proxy_stream.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::acl {
 namespace {
@@ -25,9 +25,8 @@ constexpr NamedKind kNamedKinds[] = {{Service::Kind::kChannel, "channel/", wire:
                                      {Service::Kind::kKvRead, "kv-read/", kSelectorBytesMax}};
 
 constexpr std::uint16_t kLastPort = 65'535;
-// Reserved stream channels.
+// A reserved stream channel.
 constexpr std::string_view kFilesChannel = "ginnel.files";
-constexpr std::string_view kForwardChannel = "tcp:";
 
 template <class Number>
 std::optional<Number> parse_number(std::string_view text) {
@@ -151,10 +150,8 @@ Service Service::messages(std::string_view name) {
 
 Service Service::stream(std::string_view name) {
   if (name == kFilesChannel) return {Kind::kFiles};
-  if (const auto to = wire::parse_proxy_channel(name)) return ip(kTcp, to->port);
-  if (!name.starts_with(kForwardChannel)) return messages(name);
-  const auto port = parse_number<std::uint16_t>(name.substr(kForwardChannel.size()));
-  return port ? ip(kTcp, *port) : messages(name);
+  const auto channel = wire::PortChannel::parse(name);
+  return channel ? ip(kTcp, channel->port) : messages(name);
 }
 
 bool Service::is_concrete() const {

@@ -50,6 +50,12 @@ struct Why : WhyAddress {
     bool peer = false;
     GINNEL_FIELDS(self, peer)
   };
+  // Known only while there is a session with the peer.
+  struct Ports {
+    bool embedded = false;          // the peer has no IP stack
+    bool previous_release = false;  // Compatibility with 0.3
+    GINNEL_FIELDS(embedded, previous_release)
+  };
   struct Selection {
     std::string reason;
     std::string last_change;
@@ -67,6 +73,7 @@ struct Why : WhyAddress {
   Losses losses;
   std::vector<Denial> refused;
   Userspace userspace;
+  std::optional<Ports> ports;
   std::vector<Attempt> attempts;
   std::vector<node::PathCost> comparison;
   std::optional<Selection> selection;
@@ -76,8 +83,8 @@ struct Why : WhyAddress {
   std::optional<Offline> away;
   std::optional<Hub> hub;  // if the peer is one
   GINNEL_FIELDS(omit_null(route), drops, peer, path, path.loss, repair, losses, refused, userspace,
-                attempts, comparison, omit_null(selection), or_null(pinned_by), health,
-                omit_null(relay_rate), omit_null(away), omit_null(hub))
+                omit_null(ports), attempts, comparison, omit_null(selection), or_null(pinned_by),
+                health, omit_null(relay_rate), omit_null(away), omit_null(hub))
 };
 
 struct LinkMap {

@@ -192,6 +192,7 @@ node::Config Engine::core_config() const {
   out.tcp = config.link.tcp;
   out.peer_relay = config.relay.enable;
   out.forwarding_threads = forwarding_threads_;
+  out.has_ip_stack = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
   out.streams_max = node::streams_for_memory(io::memory_limit_bytes());
   out.watch_limit = config.network.watch_limit;

@@ -57,7 +57,7 @@ Result<void, Error> ForwardingThreads::add_receiver(io::UdpSocket& socket, const
   auto& worker = receivers_.emplace_back(Worker<ReceiveLoop>{*std::move(wakeup)});
   worker.loop = std::make_unique<ReceiveLoop>(ReceiveLoop::Dependencies{
       socket, options_.tcp, options_.punched, tun, tables_.add_reader(), add_control_queue(),
-      worker.wakeup, stop_, queue, relay_, options_.families});
+      worker.wakeup, stop_, queue, relay_, options_.families, options_.diverter});
   start_worker(worker, "ginnel-rx" + std::to_string(queue));
   return {};
 }

@@ -1,4 +1,4 @@
-// Takes packets from the TUN device before they enter the tunnel.
+// Takes packets on their way between the TUN device and the tunnel.
 #pragma once
 #include "base/bytes.h"
 
@@ -9,6 +9,9 @@ class PacketDiverter {
   // Called by the transmit threads for each read, which starts with the virtio header. Returns true
   // if it has consumed the packet.
   virtual bool divert(ConstBytes read) = 0;
+  // Likewise before each write of a packet from the tunnel, on any thread. `parts` are the virtio
+  // header, a valid packet, and the payloads that were coalesced with it.
+  virtual bool divert_received(std::span<const ConstBytes> parts) = 0;
 
  protected:
   ~PacketDiverter() = default;

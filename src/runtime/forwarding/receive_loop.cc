@@ -103,7 +103,9 @@ void ReceiveLoop::flush(Instant now) {
 void ReceiveLoop::write_tun() {
   const std::size_t writes = deps_.tun == nullptr ? 0 : out_.tun.finish();
   for (std::size_t i = 0; i < writes; ++i) {
-    if (deps_.tun->write(out_.tun.parts(i)).status == io::TunStatus::kOk) continue;
+    const auto parts = out_.tun.parts(i);
+    if (deps_.diverter && deps_.diverter->divert_received(parts)) continue;
+    if (deps_.tun->write(parts).status == io::TunStatus::kOk) continue;
     tun_write_drops_.store(tun_write_drops_.load(std::memory_order_relaxed) + 1,
                            std::memory_order_relaxed);
   }

@@ -9,6 +9,7 @@
 #include "dataplane/rcu_publisher.h"
 #include "dataplane/receiver.h"
 #include "io/linux/tun.h"
+#include "runtime/forwarding/packet_diverter.h"
 #include "runtime/forwarding/sender.h"
 #include "runtime/forwarding/transmit_loop.h"
 
@@ -34,6 +35,7 @@ class ReceiveLoop {
     std::size_t queue;  // only queue 0 reads from `tcp` and `punched`
     dataplane::SharedRelay& relay;
     dataplane::Families families = {};
+    PacketDiverter* diverter = nullptr;
   };
   explicit ReceiveLoop(const Dependencies& deps);
   ReceiveLoop(const ReceiveLoop&) = delete;

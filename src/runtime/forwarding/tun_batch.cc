@@ -15,8 +15,11 @@ void TunBatch::add(ByteVector packet) {
 void TunBatch::flush() {
   if (coalescer_.empty()) return;
   const std::size_t writes = coalescer_.finish();
-  for (std::size_t i = 0; i < writes; ++i)
-    tun_write_drops_ += tun_.write(coalescer_.parts(i)).status != io::TunStatus::kOk;
+  for (std::size_t i = 0; i < writes; ++i) {
+    const auto parts = coalescer_.parts(i);
+    if (diverter_ && diverter_->divert_received(parts)) continue;
+    tun_write_drops_ += tun_.write(parts).status != io::TunStatus::kOk;
+  }
   coalescer_.clear();
   packets_.clear();
 }

@@ -3,13 +3,15 @@
 #pragma once
 #include "dataplane/coalescer.h"
 #include "io/linux/tun.h"
+#include "runtime/forwarding/packet_diverter.h"
 
 namespace ginnel::forwarding {
 
 class TunBatch {
  public:
-  // `tun` outlives the batch.
-  explicit TunBatch(const io::Tun& tun) : tun_(tun), coalescer_({.udp = tun.offloads().udp}) {}
+  // `tun` and `diverter` outlive the batch.
+  explicit TunBatch(const io::Tun& tun, PacketDiverter* diverter = nullptr)
+      : tun_(tun), diverter_(diverter), coalescer_({.udp = tun.offloads().udp}) {}
 
   void add(ByteVector packet);
   void flush();
@@ -18,6 +20,7 @@ class TunBatch {
 
  private:
   const io::Tun& tun_;
+  PacketDiverter* const diverter_;
   std::vector<ByteVector> packets_;
   dataplane::Coalescer coalescer_;  // points into packets_
   std::uint64_t tun_write_drops_ = 0;

@@ -1,6 +1,8 @@
 // Streams between complete nodes.
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "node/node.h"
 #include "node/testing/network.h"
 
@@ -430,6 +432,73 @@ TEST_F(StreamsTest, FreesStreamResetBeforeAccept) {
   EXPECT_EQ(read_error(*bob_->node, id), Errc::kCancelled);
   EXPECT_FALSE(bob_->node->streams().accept(id));
   EXPECT_EQ(read_error(*bob_->node, id), Errc::kClosed);
+}
+
+// An end of file must mean that everything has arrived, and a reader that waits must be woken.
+TEST_F(StreamsTest, OwnPortDeliversEverythingOrFails) {
+  start_peers();
+  Streams& streams = alice_->node->streams();
+  streams.subscribe("tcp:80");
+  std::mt19937 random(1);
+  int complete = 0;
+  for (std::uint64_t call = 1; call <= 200; ++call) {
+    alice_->events.clear();
+    streams.open(wire_.now(), call, "alice", "tcp:80", 1s);
+    ASSERT_TRUE(run(1s, [&] { return opened(*alice_, call) != nullptr; }));
+    StreamId writer = opened(*alice_, call)->stream.value();
+    StreamId reader = last<StreamIncoming>(*alice_)->id;
+    ASSERT_TRUE(streams.accept(reader));
+    if (random() % 2 == 0) std::swap(writer, reader);
+
+    std::size_t written = 0;
+    ByteVector received;
+    for (auto steps = random() % 12; steps > 0; --steps) {
+      if (random() % 3 > 0) {
+        const ByteVector data = pattern(written, 1 + random() % (1u << random() % 17));
+        written += streams.write(writer, data).value_or(0);
+      } else if (const auto chunk = streams.take(reader)) {
+        received.insert(received.end(), chunk->begin(), chunk->end());
+      }
+      ASSERT_LE(written - received.size(), LocalStreams::kWindowBytes);
+    }
+    const bool waits = random() % 2 == 0;
+    if (waits) std::ranges::copy(read_all(*alice_->node, reader), std::back_inserter(received));
+    run(1ms);
+    alice_->events.clear();
+    const bool finishes = random() % 2 == 0;
+    if (finishes) (void)streams.finish(writer);
+    streams.release(writer);
+    run(1ms);
+    const auto wakes_reader = [&](const Event& event) {
+      const auto* readable = std::get_if<StreamReadable>(&event);
+      return readable && readable->id == reader;
+    };
+    EXPECT_TRUE(!waits || std::ranges::any_of(alice_->events, wakes_reader));
+    std::ranges::copy(read_all(*alice_->node, reader), std::back_inserter(received));
+    EXPECT_TRUE(received == pattern(0, written));
+    EXPECT_EQ(at_eof(*alice_->node, reader), finishes);
+    EXPECT_FALSE(streams.write(reader, bytes_of("x")));
+    streams.release(reader);
+    complete += finishes;
+  }
+  EXPECT_GT(complete, 0);
+}
+
+// Compatibility with 0.3.
+TEST_F(StreamsTest, PortsOfThePreviousReleaseFailAtOnce) {
+  serve_and_open();
+  bob_->node->streams().subscribe("tcp:80");
+  std::uint64_t call = 1;
+  const auto error_of = [&](std::string_view channel) {
+    alice_->node->streams().open(wire_.now(), ++call, "bob", channel, 10s);
+    if (!run(1s, [&] { return opened(*alice_, call) != nullptr; })) return Errc::kTimeout;
+    return opened(*alice_, call)->stream.error().code;
+  };
+  bob_->node->sessions().find(b_.peer)->hello.set_negotiated({wire::kWireVersionMin});
+  EXPECT_EQ(error_of("tcp:80"), Errc::kNotServed);
+  EXPECT_EQ(error_of("ginnel.tcp:10.0.0.1:80"), Errc::kNotServed);
+  alice_->node->sessions().find(a_.peer)->hello.set_negotiated({wire::kWireVersionMin});
+  EXPECT_EQ(error_of("tcp:80"), Errc::kVersion);
 }
 
 TEST_F(StreamsTest, TransfersIntactOverLossyPath) {

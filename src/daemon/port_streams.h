@@ -1,7 +1,8 @@
-// Carries the gateway's connections between members over Ginnel streams. The node applies the
-// access rules to them, and this class validates their addresses as the dataplane would. See
-// docs/design/userspace.md. Event loop thread only.
+// Connects the gateway to the node's streams, for ports of other members and for the published
+// ports of this node. The node applies the access rules to them, and this class validates their
+// addresses as the dataplane would. See docs/design/ports.md. Event loop thread only.
 #pragma once
+#include "daemon/gateway/proxy_handshake.h"
 #include "daemon/gateway/stream_pipe.h"
 #include "node/messaging/streams.h"
 
@@ -9,17 +10,22 @@ namespace ginnel::daemon {
 
 class Daemon;
 
-class ProxyStreams {
+class PortStreams {
  public:
-  // Further connections use packets. The limit per peer leaves half of its streams to applications.
+  // Further connections use packets if they can. The limit per peer leaves streams to applications.
   static constexpr std::size_t kStreamsMax = 512;
   static constexpr std::size_t kStreamsPerPeerMax = 128;
 
-  explicit ProxyStreams(Daemon& daemon);
-  ProxyStreams(const ProxyStreams&) = delete;
+  explicit PortStreams(Daemon& daemon);
+  PortStreams(const PortStreams&) = delete;
 
   // Connects `pipe` to `to`, or fails it.
   void open(const Endpoint& to, std::shared_ptr<gateway::StreamPipe> pipe);
+  // Likewise for a connection from `source` to a published port of this node.
+  void open_published(const Address& source, const Endpoint& to,
+                      std::shared_ptr<gateway::StreamPipe> pipe);
+  // Returns the node that holds the address, which may be this one.
+  std::optional<Id> node_at(const Address& address) const;
   // Returns true if the event was consumed.
   bool handle(const node::Event& event);
 
@@ -28,13 +34,14 @@ class ProxyStreams {
   struct Entry {
     std::shared_ptr<gateway::StreamPipe> pipe;
     Id peer;
-    Address own_address, peer_address;
-    bool is_finished = false;  // closed for writing
+    Address own_address{}, peer_address{};  // unset for a local stream
+    bool is_finished = false;               // closed for writing
   };
 
   bool owns_addresses(const Entry& entry) const;
   bool handle_opened(const node::StreamOpened& opened);
   bool handle_incoming(const node::StreamIncoming& incoming);
+  void connect_for_program(const node::StreamId& id, const gateway::Target& target);
   void add(const node::StreamId& id, Entry entry);
   bool advance(const node::StreamId& id);
   void receive(const node::StreamId& id, State& state);
@@ -45,6 +52,7 @@ class ProxyStreams {
   std::map<std::uint64_t, Entry> opening_;  // by call
   std::map<node::StreamId, Entry> entries_;
   PerPeerQuota<Id> quota_{{.total = kStreamsMax, .per_owner = kStreamsPerPeerMax}};
+  std::size_t program_connections_ = 0;  // at most Gateway::kOutboundMax
 };
 
 }  // namespace ginnel::daemon

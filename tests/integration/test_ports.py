@@ -1,0 +1,307 @@
+"""Every kind of TCP client reaches every kind of server, under the same rules (docs/design/ports.md).
+
+    vpn, vpn2  have a TUN device
+    box, box2  are daemons without one
+    app, app2  are embedded nodes
+
+The first of each pair has the clients. All have servers, which send their kind and their caller, and then echo.
+"""
+import contextlib
+import os
+import re
+import socket
+import subprocess
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from types import SimpleNamespace
+
+import pytest
+
+from support.lab import World
+from support.mesh import Mesh, Node, NodeFailed
+from support.polling import TIMEOUT, wait_for
+from support.probes import can_ping, family_of
+from support.wireguard_go import WireGuardGo
+
+pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "nft")]
+
+PORTS = {"listen": 80, "config": 81, "serve": 82, "host": 83}
+LOOPBACK_ONLY, BOTH, CLOSED, TARGET, PROXY = 84, 85, 86, 9000, 1080
+SERVERS = [(name, kind) for names, kinds in ((("vpn", "vpn2"), PORTS), (("box", "box2"), ("listen", "config", "serve")),
+                                             (("app", "app2"), ("listen",))) for name in names for kind in kinds]
+CLIENTS = [("vpn", "plain"), ("vpn", "plain6"), ("vpn", "proxy"), ("vpn", "nc"), ("vpn", "dial"), ("vpn", "forward"),
+           ("box", "proxy"), ("box", "nc"), ("box", "dial"), ("box", "forward"), ("app", "dial"), ("app", "forward")]
+
+
+def serve(stack, listener, kind, caller):
+    def respond(connection):
+        with connection, contextlib.suppress(OSError):
+            connection.sendall(f"{kind} {caller(connection)}\n".encode())
+            while data := connection.recv(1 << 16):
+                connection.sendall(data)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=respond, args=(listener.accept()[0],), daemon=True).start()
+
+    stack.enter_context(listener).setblocking(True)
+    stack.callback(listener.shutdown, socket.SHUT_RDWR)
+    threading.Thread(target=accept, daemon=True).start()
+
+
+def serve_tcp(stack, ns, address, port, kind):
+    with ns.entered():
+        listener = socket.create_server((address, port), family=family_of(address), dualstack_ipv6=address == "::")
+    serve(stack, listener, kind, lambda connection: connection.getpeername()[0].removeprefix("::ffff:"))
+
+
+def serve_listener(stack, node, port):
+    serve(stack, node.listen(port), "listen", lambda connection: node.whois(connection).name)
+
+
+def run_serve(stack, daemon, port, *options):
+    process = stack.enter_context(daemon.start("serve", str(port), "--to", f"127.0.0.1:{TARGET + 1}", *options,
+                                               stderr=subprocess.PIPE))
+    stack.callback(process.terminate)
+    assert b"exposing" in process.stderr.readline()
+
+
+class Lab:
+    def __init__(self, api, mesh, world):
+        self.api, self.mesh, self.world, self.hub = api, mesh, world, mesh.hubs[0]
+        self.nodes = {}
+
+    def connect(self, client, method, server, port):
+        source = self.nodes[client]
+        if method == "dial":
+            return source.api.dial(server, port, TIMEOUT)
+        if method == "forward":
+            connection = socket.socket(socket.AF_UNIX)
+            with source.api.forward(server, port) as forwarded:
+                connection.connect(forwarded.path)
+            return connection
+        address = self.nodes[server].addresses[method == "plain6"]
+        with source.ns.entered():
+            if method != "proxy":
+                return socket.create_connection((address, port), TIMEOUT)
+            connection = socket.create_connection(("127.0.0.1", PROXY), TIMEOUT)
+        connection.sendall(b"\5\1\0\5\1\0\3" + bytes([len(server)]) + server.encode() + port.to_bytes(2, "big"))
+        with connection.makefile("rb", buffering=0) as reader:
+            reply = b"".join(reader.read(1) for _ in range(12))
+        if reply[3] != 0:
+            connection.close()
+            raise ConnectionRefusedError
+        return connection
+
+    def ask(self, client, method, server, port, size=100):
+        """Returns the kind of the server and its view of the caller, or None for a refusal. Fails on a timeout."""
+        data = os.urandom(size // 2).hex().encode()
+        try:
+            if method == "nc":
+                response = self.nodes[client].daemon.cli("nc", server, str(port), text=data.decode()).encode()
+            else:
+                with self.connect(client, method, server, port) as connection:
+                    response = exchange(connection, data)
+        except (self.api.GinnelError, NodeFailed, OSError) as error:
+            assert not isinstance(error, TimeoutError) and "E_TIMEOUT" not in str(error), (client, method, server, port)
+            return None
+        if not response:
+            return None
+        greeting, echo = response.split(b"\n", 1)
+        assert echo == data
+        return tuple(greeting.decode().split())
+
+    def apply_policy(self, text):
+        path = os.path.join(self.mesh.workdir, "policy.toml")
+        with open(path, "w", encoding="ascii") as file:
+            file.write(text)
+        self.hub.cli("policy", "apply", path, "--confirm")
+
+
+def exchange(connection, data):
+    def send():
+        with contextlib.suppress(OSError):
+            connection.sendall(data)
+            connection.shutdown(socket.SHUT_WR)
+
+    connection.settimeout(TIMEOUT)
+    with ThreadPoolExecutor(1) as pool, connection.makefile("rb") as reader:
+        pool.submit(send)
+        return reader.read()
+
+
+@pytest.fixture(scope="module")
+def lab(ginnel, api):
+    with World(["open"] * 7) as world, Mesh(ginnel, world, peers=False) as mesh, contextlib.ExitStack() as stack:
+        lab = Lab(api, mesh, world)
+        token = mesh.token_file("nodes", "--uses", "6")
+        for host, name in zip(world.peers, ("vpn", "vpn2", "box", "box2", "app", "app2")):
+            node = lab.nodes[name] = SimpleNamespace(ns=host.ns, daemon=None)
+            if name.startswith("app"):
+                with open(token, encoding="ascii") as file, host.ns.entered():
+                    node.api = stack.enter_context(api.Node.join(file.read().strip(), name, f"{mesh.workdir}/{name}"))
+            else:
+                daemon = node.daemon = Node(ginnel, host.ns, mesh.workdir, name)
+                mesh.peers.append(daemon)
+                daemon.cli("join", "--token-file", token, "--name", name, *(["--no-tun"] if "box" in name else []))
+                daemon.cli("config", "set", "proxy.listen", str(PROXY))
+                daemon.cli("config", "set", "ports.serve", f"{PORTS['config']} to {TARGET}")
+                daemon.up()
+                with host.ns.entered():
+                    node.api = stack.enter_context(api.Node.attach(daemon.dir))
+                run_serve(stack, daemon, PORTS["serve"])
+            serve_listener(stack, node.api, PORTS["listen"])
+            for address, port, kind in (("127.0.0.1", TARGET, "config"), ("127.0.0.1", TARGET + 1, "serve"),
+                                        ("::", PORTS["host"], "host"), ("127.0.0.1", LOOPBACK_ONLY, "private")):
+                serve_tcp(stack, host.ns, address, port, kind)
+        for name, node in lab.nodes.items():
+            assert node.api.wait_online(TIMEOUT)
+            lab.hub.cli("wait", "--peer", name)
+            peer = next(peer for peer in lab.hub.json("peers")["peers"] if peer["name"] == name)
+            node.addresses = peer["addresses"]
+        for client, method in (("vpn", "plain"), ("box", "dial"), ("app", "dial")):
+            for server in lab.nodes:
+                wait_for(f"{client} knows {server}", lambda: client == server or lab.ask(client, method, server, 80))
+        yield lab
+
+
+def is_over_loopback(client, method, server, kind):
+    return method.startswith("plain") and client == server and kind != "host"
+
+
+@pytest.mark.parametrize("client, method", CLIENTS)
+def test_every_server_is_reached(lab, client, method):
+    for server, kind in SERVERS:
+        caller = {"listen": client, "host": lab.nodes[client].addresses[method == "plain6"]}.get(kind, "127.0.0.1")
+        expected = None if is_over_loopback(client, method, server, kind) else (kind, caller)
+        assert lab.ask(client, method, server, PORTS[kind], 300_000) == expected, (server, kind)
+
+
+@pytest.mark.parametrize("client, method", CLIENTS)
+def test_other_ports_are_refused(lab, client, method):
+    for server in lab.nodes:
+        for port in (LOOPBACK_ONLY, CLOSED if server.startswith("vpn") else PORTS["host"]):
+            assert lab.ask(client, method, server, port) is None, (server, port)
+
+
+def test_one_rule_covers_every_combination(lab, exit_stack):
+    others = [(server, kind) for server, kind in SERVERS if server.endswith("2")]
+    exit_stack.callback(wait_for, "the rules are gone", lambda: all(
+        lab.ask(client, "dial", server, PORTS[kind]) for client in ("vpn", "box", "app") for server, kind in others))
+    exit_stack.callback(lab.apply_policy, "allow = 'all'\n")
+    established = [exit_stack.enter_context(lab.connect("vpn", "plain", server, 80)) for server in ("vpn2", "app2")]
+    for connection in established:
+        assert connection.recv(100) == b"listen vpn\n"
+    for allowed in (("config", "host"), ("listen", "serve")):
+        lab.apply_policy(f"[[allow]]\nfrom = ['*']\nto = ['*']\nwhat = {[f'tcp/{PORTS[kind]}' for kind in allowed]}\n")
+        for client, method in CLIENTS:
+            for server, kind in others:
+                wait_for(f"{client} {method} {server} {kind} with {allowed}",
+                         lambda: bool(lab.ask(client, method, server, PORTS[kind])) == (kind in allowed))
+    for connection in established:
+        with pytest.raises(OSError) as failure:
+            connection.sendall(b"x")
+            connection.recv(1)
+        assert not isinstance(failure.value, TimeoutError)
+
+
+@contextlib.contextmanager
+def firewall(ns, hook, rule):
+    ns.run("nft", "-f", "-", text=f"table inet own {{\nchain c {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n}}\n")
+    try:
+        yield
+    finally:
+        ns.run("nft", "delete table inet own")
+
+
+@pytest.mark.parametrize("action", ["reject", "reject with tcp reset"])
+def test_the_firewall_of_the_server_applies(lab, action):
+    with firewall(lab.nodes["vpn2"].ns, "input", f"iifname ginnel0 tcp dport 80-83 {action}"):
+        for client, method in CLIENTS:
+            assert lab.ask(client, method, "vpn2", PORTS["host"]) is None, (client, method)
+            is_by_node = method in ("dial", "forward")
+            assert bool(lab.ask(client, method, "vpn2", PORTS["listen"])) == is_by_node, (client, method)
+
+
+def test_programs_cannot_bypass_the_firewall_of_their_host(lab):
+    with firewall(lab.nodes["vpn"].ns, "output", "oifname ginnel0 meta l4proto tcp reject"):
+        for method in ("plain", "proxy", "nc", "dial", "forward"):
+            assert lab.ask("vpn", method, "vpn2", PORTS["host"]) is None, method
+        assert lab.ask("vpn", "plain", "app2", PORTS["listen"]) is None
+    with pytest.raises(lab.api.GinnelError, match="reserved"):
+        lab.nodes["vpn"].api.open_stream("vpn2", f"tcp:{PORTS['host']}/ip4")
+
+
+def test_a_listener_does_not_displace_the_server_of_its_host(lab, exit_stack):
+    node = lab.nodes["vpn2"]
+    serve_listener(exit_stack, node.api, BOTH)
+    wait_for("the port is published", lambda: lab.ask("vpn", "plain", "vpn2", BOTH))
+    serve_tcp(exit_stack, node.ns, "::", BOTH, "host")
+    for client, method in CLIENTS:
+        assert lab.ask(client, method, "vpn2", BOTH)[0] == ("listen" if method in ("dial", "forward") else "host")
+
+
+@pytest.mark.parametrize("server", ["vpn2", "box2"])
+def test_an_allow_list_applies_to_every_client(lab, exit_stack, server):
+    run_serve(exit_stack, lab.nodes[server].daemon, 87, "--allow", "box")
+    wait_for("the port is published", lambda: lab.ask("box", "proxy", server, 87))
+    for client, method in CLIENTS:
+        assert bool(lab.ask(client, method, server, 87)) == (client == "box"), (client, method)
+
+
+def test_any_reaches_only_published_ports(lab):
+    for client in ("vpn", "box", "app"):
+        assert lab.ask(client, "dial", "@any", PORTS["listen"]) == ("listen", client)
+    with ThreadPoolExecutor(3) as pool:
+        assert not any(pool.map(lambda client: lab.ask(client, "dial", "@any", PORTS["host"]), ("vpn", "box", "app")))
+
+
+def test_connections_with_equal_ports_stay_apart(lab, exit_stack):
+    connections = []
+    for server in ("app", "app2"):
+        connection = exit_stack.enter_context(lab.nodes["vpn"].ns.socket(socket.AF_INET, socket.SOCK_STREAM))
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        connection.bind(("", 20000))
+        connection.connect((lab.nodes[server].addresses[0], 80))
+        connections.append(connection)
+    for connection, data in zip(connections, (b"first", b"second")):
+        assert exchange(connection, data) == b"listen vpn\n" + data
+
+
+def test_concurrent_connections_in_all_directions(lab):
+    """The stack of vpn2 has the address of `vpn` as the local end of some flows, and the remote end of others."""
+    cases = [("vpn", "plain", "vpn2", 80), ("vpn", "plain6", "vpn2", 80), ("box", "proxy", "vpn", PORTS["host"]),
+             ("vpn", "plain", "app2", 80), ("vpn2", "plain", "vpn", 80), ("vpn2", "plain", "app", 80)] * 6
+    with ThreadPoolExecutor(len(cases)) as pool:
+        assert all(pool.map(lambda case: lab.ask(*case, size=200_000), cases))
+
+
+def test_an_embedded_node_refuses_udp_and_why_explains_it(lab):
+    vpn = lab.nodes["vpn"]
+    for address in lab.nodes["app"].addresses:
+        with vpn.ns.socket(family_of(address)) as udp, pytest.raises(ConnectionRefusedError):
+            udp.settimeout(TIMEOUT)
+            udp.connect((address, 80))
+            udp.send(b"hello")
+            udp.recv(1)
+    assert "app is a program without an IP stack" in vpn.daemon.cli("why", "app")
+    assert "without an IP stack" not in vpn.daemon.cli("why", "vpn2")
+
+
+@pytest.mark.requires("wg", "wireguard-go")
+def test_listeners_refuse_wireguard_clients(lab):
+    ns = lab.world.peers[6].ns
+    lab.nodes["phone"] = SimpleNamespace(ns=ns)
+    config = lab.hub.cli("wg", "export", "phone")
+    values = {key: value.split(", ") for key, value in re.findall(r"^(\w+) = (.*)", config, re.M)}
+    with WireGuardGo(ns, lab.mesh.workdir, "phone") as phone:
+        phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
+        phone.up(values["Address"], values["AllowedIPs"], values["MTU"][0])
+        for server in ("vpn2", "box2"):
+            wait_for("the client is announced", lambda: can_ping(ns, lab.nodes[server].addresses[0]))
+        assert lab.ask("phone", "plain", "vpn2", PORTS["host"]) and lab.ask("phone", "plain", "box2", PORTS["config"])
+        for server in ("vpn2", "box2", "app2"):
+            assert lab.ask("phone", "plain", server, PORTS["listen"]) is None, server
+    del lab.nodes["phone"]
+    assert "refuse WireGuard clients" in lab.nodes["vpn2"].daemon.cli("why", "vpn")
