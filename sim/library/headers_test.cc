@@ -126,7 +126,7 @@ TEST_F(SimulatedCalls, RunningHandlerLearnsThatItsCallerHasGivenUp) {
   net_.run_for(1s);
   EXPECT_EQ(canceled_.count("timed out"), 1u);
   EXPECT_EQ(canceled_.count("closed"), 0u);
-  (void)a_.close(0s).get();
+  (void)a_.close({.linger = 0s}).get();
   net_.run_for(1s);
   EXPECT_EQ(canceled_.size(), 4u);
   for (const Request& request : held_) EXPECT_TRUE(request.is_canceled());
