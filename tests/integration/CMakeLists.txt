@@ -75,7 +75,7 @@ if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # that guide needs the module i
     --deselect integration/test_guides.py::test_pytest_fixture)
 endif()
 if(NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules authority blocking_calls examples invariant job_queue kv_history kv_python
+  list(REMOVE_ITEM modules authority blocking_calls examples headers invariant job_queue kv_history kv_python
     large_network outbox policy python readme sockets telemetry)
 endif()
 

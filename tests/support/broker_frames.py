@@ -5,6 +5,7 @@ import struct
 SYNC, ACKED, REQUEST, WAITING_REQUEST, DATAGRAM = range(5)  # call kinds
 MESSAGES, REQUESTS = range(2)  # topic kinds
 NOT_DURABLE = bytes(33)  # an empty wire::Durable, and no stall timeout
+NO_HEADERS = bytes(4)
 
 
 def upgrade(connection):
@@ -20,7 +21,7 @@ def sized(data):
 
 def call(kind, peer="", channel="", data=b"", seconds=0):
     return sized(struct.pack("<BQB", 1, 0, kind) + sized(peer.encode()) + sized(channel.encode())
-                 + struct.pack("<Q", seconds * 10**9) + sized(data) + NOT_DURABLE)
+                 + struct.pack("<Q", seconds * 10**9) + sized(data) + NOT_DURABLE + NO_HEADERS)
 
 
 def subscribe(kind, channel):
