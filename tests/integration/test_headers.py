@@ -46,7 +46,7 @@ def test_every_kind_of_message_carries_headers(ends):
 
         assert sender.send_acked(receiver.name, "kinds", "", headers=TRACE) == []
         assert received.get(timeout=TIMEOUT).headers == TRACE
-        wait_for("the subscription spreads", lambda: receiver.id in sender.diagnostics.subscribers("kinds"))
+        wait_for("the subscription spreads", lambda: receiver.id in sender.diagnostics().subscribers("kinds"))
         sender.publish("kinds", "", headers=TRACE)
         assert received.get(timeout=TIMEOUT).headers == TRACE
         assert sender.request(receiver.name, "kinds", "", headers=TRACE).headers == {**TRACE, "hop": "1"}

@@ -1,15 +1,18 @@
 """Upgrades a running network from the real previous release, and rolls it back. Run it with `./dev nightly upgrade`."""
 import contextlib
 import itertools
+import queue
 import random
 import select
 import socket
 import subprocess
+import sys
 import time
 from pathlib import Path
 
 import pytest
 
+from support.daemon import Daemon, start_peer
 from support.hub_cluster import drop_packets_from
 from support.mesh import RELAYED, NodeFailed
 from support.polling import TIMEOUT, wait_until
@@ -296,3 +299,96 @@ def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server
     for source, target in ((near, far), (far, near)):
         source.sendall(b"x")
         assert target.recv(1) == b"x"
+
+
+TRACE = {"traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
+
+
+def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir, exit_stack):
+    def start(daemon, *arguments):
+        process = exit_stack.enter_context(subprocess.Popen(daemon.command(*arguments), stdout=subprocess.PIPE, text=True))
+        exit_stack.callback(process.kill)
+        return process
+
+    def read(count):
+        return [subscriber.stdout.readline().split()[-1] for _ in range(count)]
+
+    def answer(request):
+        with pytest.raises(api.GinnelError, match="E_VERSION"):
+            request.reply("with", headers=TRACE)
+        return "without"
+
+    peer = start_peer(str(old.dir / "ginnel"), workdir, "peer", hub.run("invite"))
+    exit_stack.callback(peer.shut_down)
+    subscriber = start(peer, "sub", "jobs", "--consume")
+    start(peer, "reply", "work", "--", "echo", "old")
+    node = exit_stack.enter_context(api.Node.join(hub.run("invite").strip(), "app", f"{workdir}/app"))
+    lost, published = queue.Queue(), queue.Queue()
+    node.on_undelivered(lost.put)
+
+    for number in range(100):  # before there is a session, and thus a known version
+        node.send("peer", "jobs", str(number), headers=TRACE if number % 2 else None)
+    assert read(50) == [str(number) for number in range(0, 100, 2)]
+    reports = [lost.get(timeout=TIMEOUT) for _ in range(50)]
+    assert [(int(report.data), report.error.code, report.sent, report.headers) for report in reports] == [
+        (number, api.Code.VERSION, False, TRACE) for number in range(1, 100, 2)]
+
+    with node.on_message("jobs", published.put):
+        eventually("both subscribers are known", lambda: len(node.diagnostics().subscribers("jobs")) == 2)
+        node.publish("jobs", "news", headers=TRACE)
+        assert published.get(timeout=TIMEOUT).headers == TRACE
+        assert lost.get(timeout=TIMEOUT).error.code == api.Code.VERSION
+    assert [failure.error.code for failure in node.send_acked("peer", "jobs", "x", headers=TRACE)] == [api.Code.VERSION]
+
+    assert node.request("peer", "work", "", wait_for_responder=True).text == "old\n"
+    for target in ("peer", "@any"):
+        with pytest.raises(api.GinnelError, match="E_VERSION"):
+            node.request(target, "work", "", headers=TRACE)
+    with node.on_request("work", lambda _: "new"):
+        assert {node.request("@any", "work", "", headers=TRACE).text for _ in range(10)} == {"new"}
+    node.on_request("answer", answer)
+    assert peer.run("req", "app", "answer", "") == "without"
+
+    outbox = node.open_outbox()
+    ids = [outbox.send("peer", "jobs", f"durable-{number}", headers=TRACE if number == 1 else None) for number in range(3)]
+    outbox.flush(TIMEOUT)
+    assert read(2) == ["durable-0", "durable-2"]
+    [letter] = outbox.dead_letters()
+    assert (letter.id, letter.delivery_count, letter.headers) == (ids[1], 0, TRACE) and "E_VERSION" in letter.reason
+
+    peer.shut_down()
+    node.send("peer", "jobs", "queued", headers=TRACE)
+    upgraded = Daemon(str(new.dir / "ginnel"), peer.dir)
+    upgraded.up()
+    exit_stack.callback(upgraded.shut_down)
+    subscriber = start(upgraded, "sub", "jobs", "--consume")
+    assert read(1) == ["queued"]
+    outbox.retry_dead_letter(ids[1])
+    assert read(1) == ["durable-1"]
+
+    upgraded.shut_down()
+    node.send("peer", "jobs", "rolled back", headers=TRACE)
+    peer.up()
+    assert lost.get(timeout=TIMEOUT).error.code == api.Code.VERSION
+
+
+def test_previous_release_opens_an_outbox_unless_it_has_held_headers(api, old, workdir):
+    path = Path(workdir, "outbox.db")
+
+    def send_with_previous_release():
+        script = ("import ginnel, sys\n"
+                  "with ginnel.Node.create('old', sys.argv[1], '127.0.0.1:0') as node:\n"
+                  "    node.open_outbox(sys.argv[2]).send('nobody', 'jobs', 'old')")
+        environment = {"PYTHONPATH": str(old.dir / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
+        return subprocess.run([sys.executable, "-B", "-c", script, f"{workdir}/old", path], env=environment,
+                              capture_output=True, text=True, timeout=TIMEOUT, check=False).stderr
+
+    with api.Node.create("new", f"{workdir}/new", "127.0.0.1:0") as node:
+        for count, headers in ((2, None), (4, TRACE)):
+            assert send_with_previous_release() == ""
+            with node.open_outbox(path) as outbox:
+                outbox.send("nobody", "jobs", "new", headers=headers)
+                assert outbox.pending == count
+        before = path.read_bytes()
+        assert "E_VERSION" in send_with_previous_release()
+        assert path.read_bytes() == before
