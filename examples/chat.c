@@ -78,7 +78,7 @@ int main(int argc, char** argv) {
   chat_state.peers = (const char* const*)(argv + 2);
   chat_state.peer_count = (size_t)argc - 2;
   chat_state.pending = 0;
-  chat = ginnel_on_message(chat_state.node, "chat", on_chat, NULL, NULL);
+  chat = ginnel_on_message(chat_state.node, "chat", on_chat, NULL, NULL, NULL);
   run_loop(&chat_state);
   ginnel_unsubscribe(chat);
   ginnel_close(chat_state.node);

@@ -55,7 +55,7 @@ static int run_loop(ginnel_node* node, const char* name, const char* peer) {
   const int64_t deadline = now_ms() + kTimeoutMs;
   struct greeting greeting = {peer, 0};
   ginnel_error error = GINNEL_ERROR_INIT;
-  ginnel_subscription* hello = ginnel_on_message(node, "hello", on_hello, &greeting, &error);
+  ginnel_subscription* hello = ginnel_on_message(node, "hello", on_hello, &greeting, NULL, &error);
   int code;
   if (!hello) return fail(&error);
   code = greet(node, name, peer, deadline, &error);

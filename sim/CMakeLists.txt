@@ -32,7 +32,8 @@ add_library(ginnel::sim ALIAS ginnel_sim)
 ginnel_bundle(ginnel_sim ginnel_sim_nodes ginnel_api)
 set_target_properties(ginnel_sim PROPERTIES EXPORT_NAME sim)
 ginnel_test(sim_library_test SOURCES library/headers_test.cc library/messaging_test.cc
-  library/slow_link_test.cc library/streams_test.cc DEPS ginnel::sim)
+  library/slow_link_test.cc library/streams_test.cc library/jobs_test.cc
+  DEPS ginnel::sim ginnel_outbox_scheduler)
 
 if(NOT GINNEL_BUILD_TESTS AND NOT GINNEL_BUILD_BENCHMARKS)
   return()

@@ -7,7 +7,7 @@
  *   options.token = getenv("GINNEL_TOKEN");
  *   options.name = "alice";
  *   ginnel_node *node = ginnel_await_node(ginnel_join(&options), &error);
- *   ginnel_subscription *chat = ginnel_on_message(node, "chat", print_message, NULL, &error);
+ *   ginnel_subscription *chat = ginnel_on_message(node, "chat", print_message, NULL, NULL, &error);
  *   ginnel_send(node, "bob", "chat", "hello", 5, NULL, &error);
  *   ginnel_run(node);
  * @endcode
@@ -433,10 +433,22 @@ typedef struct ginnel_message {
 } ginnel_message;
 /** Handler for ginnel_on_message(). */
 typedef void (*ginnel_message_fn)(void* user, const ginnel_message* message);
+/** How a subscription runs durable messages. Zero selects a field's default. */
+typedef struct ginnel_subscribe_options {
+  size_t size; /**< sizeof(ginnel_subscribe_options). */
+  uint32_t
+      concurrency; /**< How many may be unacknowledged at once; see ginnel_defer(). Default: 1. */
+  /** After this time in its handler, a message counts as failed and is sent again. The handler is
+   * not interrupted. Default: no limit. */
+  int64_t max_running_time_ms;
+} ginnel_subscribe_options;
+/** Initializer for a ginnel_subscribe_options that selects all defaults. */
+#define GINNEL_SUBSCRIBE_OPTIONS_INIT {sizeof(ginnel_subscribe_options), 0, 0}
 /** Calls `handler` for each message on this channel, until ginnel_unsubscribe. A `channel` that
- * ends in `*` matches all channels with that prefix. */
+ * ends in `*` matches all channels with that prefix. `options` may be NULL. */
 GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
                                                      ginnel_message_fn handler, void* user,
+                                                     const ginnel_subscribe_options* options,
                                                      ginnel_error* error);
 /** Like ginnel_on_message, but only looks: an observer is never chosen by `@any`, and never
  * acknowledges a durable message. See Node::observe() in node.h. */
@@ -486,9 +498,10 @@ typedef struct ginnel_batch {
 /** Signals the first arrival, and then the first one after each take that returned NULL.
  * Return nonzero to be called again after other pending callbacks. */
 typedef int (*ginnel_inbox_fn)(void* user);
-/** Subscribes to messages on a channel or prefix. */
+/** Subscribes to messages on a channel or prefix. `options` may be NULL. */
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel,
                                               ginnel_inbox_fn ready, void* user,
+                                              const ginnel_subscribe_options* options,
                                               ginnel_error* error);
 /** Like ginnel_inbox_open, for an observer; see ginnel_observe(). */
 GINNEL_EXPORT ginnel_inbox* ginnel_inbox_open_observer(ginnel_node* node, const char* channel,

@@ -42,8 +42,9 @@ class GINNEL_EXPORT Inbox {
   /// Cancels the subscription. An unsettled batch counts as seen and failed.
   virtual ~Inbox() = default;
 
-  /// Returns the next sender's messages, or nothing if there are none or the previous batch has not
-  /// been settled. Never waits for a message or the network.
+  /// Returns the next sender's messages, or nothing if there are none, if the previous batch has
+  /// not been settled, or if they wait for a slot (SubscribeOptions::concurrency). Never waits for
+  /// a message or the network.
   virtual std::optional<Batch> take() = 0;
   /// Confirms the first `seen` messages of the current batch to their sender, and puts the others
   /// back. Settle every few milliseconds, so that other senders get their turn.

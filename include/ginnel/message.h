@@ -132,7 +132,8 @@ class GINNEL_EXPORT Message {
   /// Short for defer().reject().
   void reject() const { defer().reject(); }
   /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
-  /// delivered, but this one occupies its sender's window, and Node::close() waits for it. Call it
+  /// delivered, but this one occupies its sender's window, and Node::close() waits for it. A
+  /// durable one also occupies a slot; see SubscribeOptions::concurrency. Call it
   /// only inside an on_message() handler. It does not extend the lifetime of the views.
   Delivery defer() const { return defer_ ? (*defer_)() : Delivery(); }
 
@@ -158,6 +159,19 @@ class GINNEL_EXPORT Message {
 /// Options for Request::reply().
 struct ReplyOptions {
   Headers headers = {};  ///< See headers.h.
+};
+
+/// Options for Node::on_message() and Node::open_inbox(). They apply to durable messages (see
+/// outbox.h), and not to observers or requests.
+struct SubscribeOptions {
+  /// How many durable messages may be unacknowledged at once; at least 1. Handlers still run one at
+  /// a time, so a value above 1 needs Message::defer(). Producers send a job to `@any` to a
+  /// subscription that has a free slot.
+  std::uint32_t concurrency = 1;
+  /// A durable message that is still unacknowledged this long after its handler started counts as
+  /// a failed delivery, and is sent again. The handler is not interrupted, and keeps its slot until
+  /// it ends. Zero means no limit.
+  std::chrono::nanoseconds max_running_time = {};
 };
 
 /// A message that expects one reply, which may be sent from the handler or later from any thread.

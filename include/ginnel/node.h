@@ -403,7 +403,8 @@ class GINNEL_EXPORT Node {
   ///
   /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Senders
   /// take turns. Messages that a canceled subscription has not handled go to the next one.
-  Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler);
+  Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler,
+                          const SubscribeOptions& options = {});
   /// Like on_message(), but only looks. An observer is never chosen by kAnyResponder and never
   /// acknowledges a durable message. Beside a *consumer*, which is an on_message() handler on the
   /// same node, it gets copies, and misses some if it is slow. It shares the handler thread, so a
@@ -416,9 +417,10 @@ class GINNEL_EXPORT Node {
   /// Like on_message(), observe() or on_request(), but the application takes what has arrived from
   /// an Inbox.
   ///
-  /// Errors: kUsage (invalid channel or empty function), kLimit, kClosed.
+  /// Errors: kUsage (invalid channel or options, or empty function), kLimit, kClosed.
   Result<std::unique_ptr<Inbox>, Error> open_inbox(Inbox::Kind kind, std::string_view channel,
-                                                   Inbox::ReadyFn ready);
+                                                   Inbox::ReadyFn ready,
+                                                   const SubscribeOptions& options = {});
   /// Subscribes to requests on a channel or prefix. The node's handlers with the longest match
   /// share them.
   ///
@@ -483,6 +485,7 @@ class GINNEL_EXPORT Node {
       std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::min());
 
  private:
+  friend class api::Backend;
   // Shared with the calls that run handlers, so that it is freed when the outermost one returns.
   std::shared_ptr<api::Backend> impl_;
 };

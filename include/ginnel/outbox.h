@@ -11,9 +11,10 @@
 /// fails, that message is retried with backoff, and later ones wait unless it was deferred.
 ///
 /// A message becomes a *dead letter* if the handler calls Message::reject(), or after
-/// OutboxOptions::max_deliveries. A delivery counts if the handler fails, hangs or crashes its
-/// program, but not if the message never reaches it. The count is a lower bound: in particular, the
-/// first crash can go uncounted while more than 16 messages are in flight.
+/// OutboxOptions::max_deliveries. A delivery counts if the handler fails, exceeds
+/// SubscribeOptions::max_running_time or crashes its program, but not if the message never reaches
+/// it. The count is a lower bound: in particular, the first crash can go uncounted while more than
+/// 16 messages are in flight.
 ///
 /// The threading rules are those of the Node. Each outbox has a thread for disk I/O, even with
 /// Loop::kExternal. That thread runs no handlers.

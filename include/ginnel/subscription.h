@@ -43,7 +43,7 @@ class [[nodiscard]] Subscription {
   ~Subscription() { cancel(); }
   /// Returns the reason if the handler was not registered.
   ///
-  /// Errors: kUsage (invalid channel or empty handler), kLimit, kClosed.
+  /// Errors: kUsage (invalid channel or options, or empty handler), kLimit, kClosed.
   const Result<void, Error>& status() const { return status_; }
   /// Unregisters the handler. If it is running on another thread, waits for it to return, so do not
   /// hold a mutex that it takes. Later calls do nothing.

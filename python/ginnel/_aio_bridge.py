@@ -373,8 +373,8 @@ class RequestReceiver(InboxReceiver[Request]):
 
 
 class MessageReceiver(InboxReceiver[Message]):
-    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str, observe: bool = False) -> None:
-        super().__init__(registry, node, lib.ginnel_inbox_open_observer if observe else lib.ginnel_inbox_open, channel)
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str, open_inbox: CFunction) -> None:
+        super().__init__(registry, node, open_inbox, channel)
         self._is_iterating = False  # if so, the loop settles the current message
         self._turn_end = 0.0
 
@@ -431,8 +431,8 @@ class MessageReceiver(InboxReceiver[Message]):
 class ConcurrentReceiver(InboxReceiver[Message]):
     """Runs a handler in a task per message. A message stays in the library until a task is free for it."""
 
-    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str) -> None:
-        super().__init__(registry, node, lib.ginnel_inbox_open, channel)
+    def __init__(self, registry: MutableSet[Receiver[Any]], node: Node, channel: str, open_inbox: CFunction) -> None:
+        super().__init__(registry, node, open_inbox, channel)
         self._running: dict[object, Delivery] = {}  # by task
 
     def prepare_close(self) -> None:

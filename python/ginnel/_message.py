@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import threading
 import time
 import traceback
@@ -11,8 +12,8 @@ from typing import Any
 
 from . import _native
 from ._call import (ApplicationError, CFunction, Code, Data, GinnelError, Handler, Headers, c_callback, c_string, check,
-                    copy_data, create_handle, decode, from_header_array, reject_async, to_bytes, wait_in_slices,
-                    with_headers)
+                    copy_data, create_handle, decode, from_header_array, milliseconds, reject_async, to_bytes,
+                    wait_in_slices, with_headers)
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
@@ -237,9 +238,15 @@ def _set_headers(message: Message, headers: dict[str, str]) -> Message:
     return message
 
 
-def check_concurrency(concurrency: int) -> None:
+def consumer(concurrency: int = 1, max_running_time: float | None = None) -> CFunction:
+    """Returns the function that opens an inbox of messages with these options."""
     if concurrency < 1:
         raise ValueError("concurrency must be at least 1")
+    if max_running_time is not None and not max_running_time > 0:
+        raise ValueError("max_running_time must be positive")
+    options = _native.SubscribeOptions(ctypes.sizeof(_native.SubscribeOptions), min(concurrency, 2**32 - 1),
+                                       0 if max_running_time is None else max(milliseconds(max_running_time), 1))
+    return lambda node, channel, ready, user, error: lib.ginnel_inbox_open(node, channel, ready, user, options, error)
 
 
 class Inbox(Subscription):
@@ -331,11 +338,10 @@ class Inbox(Subscription):
 class MessageSubscription(Inbox):
     """Calls a handler for each message of an inbox, on the handler thread."""
 
-    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message], observe: bool = False) -> None:
+    def __init__(self, node: NodeHandle, open_inbox: CFunction, channel: str, handler: Handler[Message]) -> None:
         reject_async(handler)
         self._handler = handler
-        super().__init__(node, lib.ginnel_inbox_open_observer if observe else lib.ginnel_inbox_open, channel,
-                         self._run_turn)
+        super().__init__(node, open_inbox, channel, self._run_turn)
         self.is_read_during_close = True
 
     def _run_turn(self) -> bool:
@@ -360,11 +366,11 @@ class MessageSubscription(Inbox):
 class ConcurrentSubscription(Inbox):
     """Calls a handler on up to `limit` threads. Each takes a message only when it is ready for it."""
 
-    def __init__(self, node: NodeHandle, channel: str, handler: Handler[Message], limit: int) -> None:
+    def __init__(self, node: NodeHandle, open_inbox: CFunction, channel: str, handler: Handler[Message], limit: int) -> None:
         reject_async(handler)
         self._handler, self._free_slots, self._mutex = handler, limit, threading.Lock()
         self._current = threading.local()
-        super().__init__(node, lib.ginnel_inbox_open, channel, self._start_workers)
+        super().__init__(node, open_inbox, channel, self._start_workers)
         self.is_read_during_close = True
 
     def abort_own_delivery(self) -> None:

@@ -250,6 +250,10 @@ HOOKS: dict[str, Any] = {
 }
 
 
+class SubscribeOptions(c.Structure):
+    _fields_ = [("size", S), ("concurrency", c.c_uint32), ("max_running_time_ms", I64)]
+
+
 class OutboxOptions(c.Structure):
     _fields_ = [("size", S), ("path", c.c_char_p), ("max_bytes", c.c_uint64), ("on_expired", ExpiredFn), ("user", P),
                 ("max_deliveries", c.c_uint32)]
@@ -303,7 +307,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_send_datagram": (P, [P, T, T, T, S]),
     "ginnel_max_datagram": (S, [P, T]),
     "ginnel_send_acked": (P, [P, c.POINTER(T), S, T, T, S, I64, c.POINTER(SendAckedOptions)]),
-    "ginnel_on_message": (P, [P, T, MessageFn, P, E]),
+    "ginnel_on_message": (P, [P, T, MessageFn, P, c.POINTER(SubscribeOptions), E]),
     "ginnel_observe": (P, [P, T, MessageFn, P, E]),
     "ginnel_defer": (P, [c.POINTER(Message)]),
     "ginnel_delivery_complete": (None, [P]),
@@ -404,7 +408,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_flush": (P, [P, I64]),
     "ginnel_diagnostics_subscribers": (P, [P, T]),
     "ginnel_diagnostics_responders": (P, [P, T]),
-    "ginnel_inbox_open": (P, [P, T, InboxFn, P, E]),
+    "ginnel_inbox_open": (P, [P, T, InboxFn, P, c.POINTER(SubscribeOptions), E]),
     "ginnel_inbox_open_observer": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
     "ginnel_inbox_settle": (None, [P, S, c.c_int]),

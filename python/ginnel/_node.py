@@ -23,7 +23,7 @@ from ._handle import NodeHandle, Subscription
 from ._kv import Kv
 from ._lock import Lock, lost_callback
 from ._message import (ConcurrentSubscription, Inbox, Message, MessageSubscription, ReplyQueue, Request,
-                       check_concurrency, to_reply)
+                       consumer, to_reply)
 from ._native import lib
 from ._outbox import Expired, Outbox, open_outbox, report_to
 from ._metadata import Metadata
@@ -369,21 +369,25 @@ class Node(NodeHandle):
         """
         return _socket.forward(self, peer, port, timeout)
 
-    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1) -> Subscription:
+    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1,
+                   max_running_time: float | None = None) -> Subscription:
         """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails.
 
         Senders take turns. Messages that a canceled subscription has not seen go to the next one.
 
         With a `concurrency` above 1, up to that many calls run at once, each on a thread of its own, so they may finish
         in any order. Each message is acknowledged when its call returns. `close()` waits for them, but `cancel()` does not.
-        The next subscriber gets the remaining messages only once they have returned.
+        The next subscriber gets the remaining messages only once they have returned, unless these are durable ones to `"@any"`.
+
+        Outboxes send jobs where a call is free, and wait for as long as it runs. With a `max_running_time` in seconds, a
+        durable message that takes longer counts as a failed delivery and is sent again. Its call is not interrupted.
         """
-        check_concurrency(concurrency)
+        open_inbox = consumer(concurrency, max_running_time)
         if concurrency == 1:
-            return MessageSubscription(self, channel, handler)
+            return MessageSubscription(self, open_inbox, channel, handler)
         if self._external:
             raise ValueError("concurrent handlers need threads, which external=True rules out")
-        return ConcurrentSubscription(self, channel, handler, concurrency)
+        return ConcurrentSubscription(self, open_inbox, channel, handler, concurrency)
 
     def observe(self, channel: str, handler: Handler[Message]) -> Subscription:
         """Like `on_message()`, but takes nothing from the handlers that consume the channel.
@@ -391,7 +395,7 @@ class Node(NodeHandle):
         An observer is never chosen by `"@any"`, and never acknowledges a durable message. It shares the handler thread,
         so a slow one delays the other handlers of its program.
         """
-        return MessageSubscription(self, channel, handler, observe=True)
+        return MessageSubscription(self, lib.ginnel_inbox_open_observer, channel, handler)
 
     def on_request(self, channel: str, handler: Callable[[Request], Data | None]) -> Subscription:
         """Calls `handler(Request)` for each request on `channel`.

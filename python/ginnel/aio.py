@@ -33,8 +33,9 @@ from ._call import Code, Data, GinnelError, Handler, Headers, StrPath, reject_as
 from ._future import Future, start, to_none
 from ._handle import Subscription
 from ._lock import Lock
-from ._message import Message, Request, check_concurrency
+from ._message import Message, Request, consumer
 from ._metadata import Value
+from ._native import lib
 from ._socket import DialedSocket, Connection, Identity, ListeningSocket, SocketPath
 from ._stream import CHUNK_BYTES
 from ._types import Master, Member, Peer, Undelivered
@@ -199,11 +200,11 @@ class Node:
         If the task is canceled first, the sender is told that the outcome is unknown, also for the messages that were
         sent in one batch with it. Other unseen messages go to the next subscriber.
         """
-        return MessageReceiver(self._receivers, self._node, channel)
+        return MessageReceiver(self._receivers, self._node, channel, consumer())
 
     def observed(self, channel: str) -> Receiver[Message]:
         """Like `messages()`, but only looks; see `ginnel.Node.observe()`."""
-        return MessageReceiver(self._receivers, self._node, channel, observe=True)
+        return MessageReceiver(self._receivers, self._node, channel, lib.ginnel_inbox_open_observer)
 
     def requests(self, channel: str) -> Receiver[Request]:
         """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
@@ -213,24 +214,25 @@ class Node:
         """Accepts incoming streams."""
         return StreamReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
 
-    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1) -> Receiver[Message]:
+    def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1,
+                   max_running_time: float | None = None) -> Receiver[Message]:
         """Runs `handler` for up to `concurrency` messages at a time. Each is acknowledged once its handler has succeeded.
 
         If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown, as it is
-        for the later messages of the same batch.
+        for the later messages of the same batch. See `ginnel.Node.on_message()` for `max_running_time`.
         """
-        check_concurrency(concurrency)
+        open_inbox = consumer(concurrency, max_running_time)
         if concurrency > 1:
-            concurrent = ConcurrentReceiver(self._receivers, self._node, channel)
+            concurrent = ConcurrentReceiver(self._receivers, self._node, channel, open_inbox)
             concurrent._spawn(concurrent.run(handler, asyncio.Semaphore(concurrency)))
             return concurrent
-        receiver = MessageReceiver(self._receivers, self._node, channel)
+        receiver = MessageReceiver(self._receivers, self._node, channel, open_inbox)
         receiver._spawn(receiver.run(handler))
         return receiver
 
     def observe(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
         """Like `on_message()`, but only looks; see `ginnel.Node.observe()`."""
-        receiver = MessageReceiver(self._receivers, self._node, channel, observe=True)
+        receiver = MessageReceiver(self._receivers, self._node, channel, lib.ginnel_inbox_open_observer)
         receiver._spawn(receiver.run(handler))
         return receiver
 

@@ -8,7 +8,7 @@ namespace {
 
 class DurableAttempt : public ::testing::TestWithParam<std::string>, protected Workload {
  protected:
-  static constexpr Nanoseconds kStallTimeout = 1min;
+  static constexpr Nanoseconds kStallTimeout = 1min;  // for `@any`
 
   void SetUp() override {
     network_.add_hub("hub", sites_, sites_.add_site(NatKind::kOpen));
@@ -32,8 +32,7 @@ class DurableAttempt : public ::testing::TestWithParam<std::string>, protected W
                                               .channel = "jobs",
                                               .payload = std::make_shared<ByteVector>(bytes),
                                               .deadline = world_.now() + 24h * 365,
-                                              .durable = {.id = "17", .is_tracked = true},
-                                              .stall_timeout = kStallTimeout});
+                                              .durable = {.id = "17", .is_tracked = true}});
     world_.poke(alice_);
   }
   bool wait_for_result(Nanoseconds limit) {
@@ -70,7 +69,7 @@ TEST_P(DurableAttempt, SlowTransferIsSentOnce) {
 TEST_P(DurableAttempt, EndsWithoutProgress) {
   network_.host(bob_).on_event([](Instant, const node::Event&) {});
   send(1'000'000);
-  ASSERT_FALSE(wait_for_result(kStallTimeout + 20s));
+  ASSERT_FALSE(wait_for_result((GetParam() == "@any" ? kStallTimeout : 1h) + 20s));
   ASSERT_TRUE(wait_for_result(kStallTimeout));
   EXPECT_EQ(result_->error.value().code, Errc::kTimeout);
   EXPECT_FALSE(result_->was_delivered);

@@ -2,7 +2,8 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker
-  SOURCES broker/broker.cc broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
+  SOURCES broker/broker.cc broker/consumer_credit.cc
+    broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
     broker/endpoints.cc broker/endpoints_parse.cc
     broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)

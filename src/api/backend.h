@@ -18,6 +18,9 @@ namespace ginnel::api {
 
 class Backend {
  public:
+  // For tests that replace a part of the library. `node` must be open.
+  static Backend& of(Node& node) { return *node.impl_; }
+
   // An object that uses the client, such as an outbox.
   class Dependent {
    public:

@@ -100,6 +100,16 @@ void close_and_warn(api::Backend& backend) {
       "; use flush(), close() or on_undelivered() to handle this");
 }
 
+Result<broker::Topic, Error> make_topic(broker::Topic topic, const SubscribeOptions& options) {
+  if (options.concurrency == 0)
+    return Fail(Error{Errc::kUsage, "the concurrency must be at least 1", ""});
+  if (options.max_running_time < 0ns)
+    return Fail(Error{Errc::kUsage, "the longest running time must not be negative", ""});
+  topic.concurrency = std::min(options.concurrency, broker::kConcurrencyMax);
+  topic.max_running_time = std::min(options.max_running_time, broker::kTimeoutMax);
+  return topic;
+}
+
 }  // namespace
 
 Node::Node(std::unique_ptr<api::Backend> impl) : impl_(std::move(impl)) {}
@@ -212,11 +222,12 @@ Future<Result<void, Error>> Node::send_datagram(std::string_view peer, std::stri
 // Use the limit for the minimum MTU, since the path may change before the send.
 std::size_t Node::max_datagram(std::string_view) const { return node::kDatagramBytesMax; }
 
-Subscription Node::on_message(std::string_view channel,
-                              std::function<void(const Message&)> handler) {
+Subscription Node::on_message(std::string_view channel, std::function<void(const Message&)> handler,
+                              const SubscribeOptions& options) {
   if (!impl_ || !handler) return rejected_subscription(impl_.get());
-  return impl_->client().subscribe({broker::Topic::Kind::kMessages, std::string(channel)},
-                                   std::move(handler));
+  const auto topic = make_topic({.channel = std::string(channel)}, options);
+  if (!topic) return Subscription(topic.error());
+  return impl_->client().subscribe(*topic, std::move(handler));
 }
 
 Subscription Node::observe(std::string_view channel, std::function<void(const Message&)> handler) {
@@ -258,12 +269,15 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
 }
 
 Result<std::unique_ptr<Inbox>, Error> Node::open_inbox(Inbox::Kind kind, std::string_view channel,
-                                                       Inbox::ReadyFn ready) {
+                                                       Inbox::ReadyFn ready,
+                                                       const SubscribeOptions& options) {
   if (!impl_ || !ready) return Fail(rejected_subscription(impl_.get()).status().error());
-  const auto topic = kind == Inbox::Kind::kRequests ? broker::Topic::Kind::kRequests
-                                                    : broker::Topic::Kind::kMessages;
-  return impl_->client().open_inbox({topic, std::string(channel), kind == Inbox::Kind::kObserved},
-                                    std::move(ready));
+  const auto received = kind == Inbox::Kind::kRequests ? broker::Topic::Kind::kRequests
+                                                       : broker::Topic::Kind::kMessages;
+  const auto topic =
+      make_topic({received, std::string(channel), kind == Inbox::Kind::kObserved}, options);
+  if (!topic) return Fail(topic.error());
+  return impl_->client().open_inbox(*topic, std::move(ready));
 }
 
 Subscription Node::on_request(std::string_view channel,

@@ -38,6 +38,8 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kCancel: return check(parse<Cancel>(body), body);
     case ControlType::kMessageAck: return check(parse<MessageAck>(body), body);
     case ControlType::kMessageNack: return check(parse<MessageNack>(body), body);
+    case ControlType::kCredit: return check(parse<Credit>(body), body);
+    case ControlType::kRecall: return check(parse<Recall>(body), body);
     case ControlType::kGoAway: return check(parse<GoAway>(body), body);
     case ControlType::kKcpStreamReset: return check(parse<KcpStreamReset>(body), body);
     case ControlType::kStreamReset: return check(parse<StreamReset>(body), body);

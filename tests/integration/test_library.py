@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from support.broker_frames import NOT_DURABLE
+from support.broker_frames import CONSUMER, NOT_DURABLE
 from support.daemon import join
 from support.polling import TIMEOUT, wait_for
 
@@ -139,7 +139,7 @@ def test_many_subscriptions_do_not_multiply_the_daemons_memory(shared_hub, exit_
     node.up()
     exit_stack.callback(node.stop)
     client, _ = attach(node, exit_stack)
-    client.sendall(b"".join(sized(struct.pack("<BQB", 2, number, 0) + sized(b"bulk") + b"\0") for number in range(2000)))
+    client.sendall(b"".join(sized(struct.pack("<BQB", 2, number, 0) + sized(b"bulk") + CONSUMER) for number in range(2000)))
     client.sendall(send("copies", sized(bytes(1 << 20))))
     while client.recv(1 << 20):
         pass
@@ -212,11 +212,11 @@ VIOLATIONS = {
     "oversized frame": b"\xff\xff\xff\xff",
     "unknown type": sized(b"\x63"),
     "truncated message in a batch": send("hub", struct.pack("<I", 9)),
-    "settlement of nothing": sized(struct.pack("<BQBQ", 4, 1, 0, 0)),
+    "settlement of nothing": sized(struct.pack("<BQBQQ", 4, 1, 0, 0, 0)),
     "request on the reserved channel": call(1, 2, b"ginnel.wg"),
     "request on a channel of the store": call(1, 2, b"ginnel.kv"),
-    "responder on a channel of the store": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.kv.pages")),
-    "responder on the reserved channel": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.wg")),
+    "responder on a channel of the store": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.kv.pages") + CONSUMER),
+    "responder on the reserved channel": sized(struct.pack("<BQB", 2, 1, 1) + sized(b"ginnel.wg") + CONSUMER),
 }
 
 

@@ -167,6 +167,65 @@ def test_hung_subscriber_does_not_block_any(api, shared_hub, node, sink, path, c
     assert {*received, *held} == ids | later
 
 
+@pytest.mark.parametrize("peer", ["@any", "sink"])
+def test_all_slots_are_used_at_once(node, sink, path, channel, peer):
+    barrier, counts = threading.Barrier(32), []
+
+    def work(message):
+        barrier.wait(TIMEOUT)
+        counts.append(message.delivery_count)
+
+    with sink.on_message(channel, work, concurrency=32), node.open_outbox(path) as outbox:
+        for _ in range(32):
+            outbox.send(peer, channel, "x")
+        outbox.flush(TIMEOUT)
+    assert counts == [1] * 32
+
+
+def test_hung_job_is_sent_again_after_the_longest_running_time(api, bob, sink, path, channel):
+    async def main():
+        counts, repeated = [], asyncio.Event()
+
+        async def work(message):
+            counts.append(message.delivery_count)
+            if len(counts) > 1:
+                repeated.set()
+            await repeated.wait()
+
+        async with await api.aio.Node.attach(bob.dir) as worker:
+            worker.on_message(channel, work, concurrency=2, max_running_time=0.5)
+            await asyncio.to_thread(outbox.flush, TIMEOUT)
+        assert counts[:2] == [1, 2]
+
+    with sink.open_outbox(path) as outbox:
+        outbox.send("@any", channel, "x")
+        asyncio.run(main())
+
+
+FREEZING_WORKER = r"""
+import os, signal, sys, ginnel
+node = getattr(ginnel.Node, sys.argv[1])(dir=sys.argv[2])
+def handle(message):
+    print("started", flush=True)
+    os.kill(os.getpid(), signal.SIGSTOP)
+node.on_message(sys.argv[3], handle)
+node.run()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("factory", ["open", "attach"])
+def test_job_of_a_frozen_program_goes_elsewhere(api, shared_hub, bob, sink, start_script, path, channel, factory):
+    target, counts = bob if factory == "attach" else join(shared_hub, next(NAMES)), []
+    frozen = start_script(FREEZING_WORKER, factory, target.dir, channel)
+    with sink.open_outbox(path) as outbox, api.Node.attach(bob.dir) as healthy:
+        outbox.send("@any", channel, "x")
+        frozen.wait_for("started")
+        healthy.on_message(channel, lambda message: counts.append(message.delivery_count))
+        outbox.flush(90)
+    assert counts == [2]
+
+
 def test_order_survives_a_failing_handler(api, node, sink, path, channel):
     handled = []
 

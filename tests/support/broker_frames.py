@@ -4,7 +4,8 @@ import struct
 
 SYNC, ACKED, REQUEST, WAITING_REQUEST, DATAGRAM = range(5)  # call kinds
 MESSAGES, REQUESTS = range(2)  # topic kinds
-NOT_DURABLE = bytes(33)  # an empty wire::Durable, and no stall timeout
+CONSUMER = struct.pack("<?IQ", False, 1, 0)  # ends a topic: no observer, one slot, no time limit
+NOT_DURABLE = bytes(26)  # an empty wire::Durable, and no report of acceptance
 NO_HEADERS = bytes(4)
 
 
@@ -25,7 +26,7 @@ def call(kind, peer="", channel="", data=b"", seconds=0):
 
 
 def subscribe(kind, channel):
-    return sized(struct.pack("<BQB", 2, 1 + kind, kind) + sized(channel.encode()) + b"\0")
+    return sized(struct.pack("<BQB", 2, 1 + kind, kind) + sized(channel.encode()) + CONSUMER)
 
 
 def unlock(number):

@@ -231,7 +231,7 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
             .deadline = now + call.timeout,
             .unserved = waits ? node::WhenUnserved::kWait : node::WhenUnserved::kFail,
             .durable = call.durable,
-            .stall_timeout = call.stall_timeout,
+            .reports_acceptance = call.reports_acceptance,
             .headers = call.headers});
 }
 
@@ -311,8 +311,14 @@ bool Broker::apply(Instant now, Session& session, const Unsubscribe& unsubscribe
   return true;
 }
 
-bool Broker::apply(Instant, Session& session, const Begin& begin) {
-  return distributor_.begin(session.id, begin.delivery);
+bool Broker::apply(Instant now, Session& session, const Begin& begin) {
+  distributor_.begin(now, session.id, begin.delivery);
+  return true;
+}
+
+bool Broker::apply(Instant now, Session& session, const Alive&) {
+  distributor_.handle_alive(now, session.id);
+  return true;
 }
 
 bool Broker::apply(Instant now, Session& session, const Settle& settle) {
@@ -402,6 +408,9 @@ void Broker::handle(Instant now, const node::Event& event) {
     complete({.call = stored->call, .data = *stored->response});
   } else if (const auto* progressed = std::get_if<node::KvProgressed>(&event)) {
     const auto it = calls_.find(progressed->call);
+    if (it != calls_.end()) notify(it->second.client, Progressed{it->second.call});
+  } else if (const auto* accepted = std::get_if<node::DurableAccepted>(&event)) {
+    const auto it = calls_.find(accepted->call);
     if (it != calls_.end()) notify(it->second.client, Progressed{it->second.call});
   } else {
     distributor_.handle(now, event);

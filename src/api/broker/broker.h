@@ -60,6 +60,7 @@ class Broker {
   bool apply(Instant now, Session& session, const Subscribe& subscribe);
   bool apply(Instant now, Session& session, const Unsubscribe& unsubscribe);
   bool apply(Instant now, Session& session, const Begin& begin);
+  bool apply(Instant now, Session& session, const Alive& alive);
   bool apply(Instant now, Session& session, const Settle& settle);
   bool apply(Instant now, Session& session, const Cancel& cancel);
   bool apply(Instant now, Session& session, const StreamCommand& command);

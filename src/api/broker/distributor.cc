@@ -51,7 +51,11 @@ bool Distributor::subscribe(Instant now, ClientId client, const Subscribe& comma
     return false;
   subscribers[command.subscription] = {client, command.subscription, pattern,
                                        command.topic.is_observer, ++last_serial_};
-  subscribers_[pattern].push_back(&subscribers[command.subscription]);
+  Subscriber& added = subscribers[command.subscription];
+  added.concurrency = command.topic.concurrency;
+  added.max_running_time = command.topic.max_running_time;
+  subscribers_[pattern].push_back(&added);
+  grant_soon(now);
   if (command.topic.is_observer) {
     core_.receiver().add_observer(pattern.channel);
   } else {
@@ -80,6 +84,7 @@ void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscr
   if (entry.empty()) return;
   const node::KcpStreamKey& pattern = entry.mapped().pattern;
   state.with_missed.erase(subscription);
+  grant_soon(now);
   std::erase(subscribers_[pattern], &entry.mapped());
   if (subscribers_[pattern].empty()) subscribers_.erase(pattern);
   if (entry.mapped().is_observer) {
@@ -91,8 +96,9 @@ void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscr
   for (const auto& [flow, bytes] : state.windows(entry.mapped().is_observer).owners()) {
     if (flow.key.kind != pattern.kind) continue;
     const Subscribers left = subscribers_of({flow.key.kind, flow.key.channel});
+    FlowState& open = flows_.at(flow);
     if ((flow.key.stream == kObserverFlow ? left.observers : left.consumers).empty())
-      flows_.at(flow).is_draining = true;
+      open.is_draining |= open.open_records > open.unordered_records;
   }
 }
 
@@ -126,6 +132,10 @@ void Distributor::handle(Instant now, const node::Event& event) {
     deliver_datagram(now, *datagram);
   } else if (const auto* reduced = std::get_if<node::AccessReduced>(&event)) {
     retract_denied(*reduced);
+  } else if (const auto* recalled = std::get_if<node::JobRecalled>(&event)) {
+    recall(*recalled);
+  } else if (std::holds_alternative<node::ReceiverAlarm>(event)) {
+    handle_job_alarm(now);
   } else if (const auto* canceled = std::get_if<node::RequestCanceled>(&event)) {
     cancel_requests(*canceled);
   }
@@ -205,7 +215,9 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
   const node::Flow window = has_consumer ? flow : observer_window(flow);
   const bool is_request = flow.key.kind == KcpStreamKind::kRequests;
   const auto is_ready = [&](const Subscriber* subscriber) {
-    return has_capacity(*subscriber, window, is_request ? kCallWindowBytes : kMessageWindowBytes);
+    // Credit limits durable messages. Running ones must not keep the next from a free slot.
+    const bool has_calls = is_request || job_flows_.contains(flow);
+    return has_capacity(*subscriber, window, has_calls ? kCallWindowBytes : kMessageWindowBytes);
   };
   const auto state = flows_.find(window);
   const bool is_draining = state != flows_.end() && state->second.is_draining;
@@ -241,9 +253,12 @@ void Distributor::distribute(Instant now, node::IncomingRecord record,
   if (consumers.empty() && is_published) return core_.receiver().acknowledge(record);
   if (consumers.empty()) return core_.receiver().set_aside(now, std::move(record));
   if (record.observed != record.kAll) record.observed = 0;
+  auto candidates = consumers;
+  if (record.durable && !narrow_for_job(now, record, candidates))
+    return core_.receiver().reject(record, wire::MessageNack::Code::kOverloaded);
   if (!record.is_request() && !record.is_to_any())
     return deliver(now, {std::move(record)}, consumers);
-  Subscriber* const chosen = choose_responder(now, consumers, record.flow);
+  Subscriber* const chosen = choose_responder(now, candidates, record.flow);
   deliver(now, {std::move(record)}, {chosen});
 }
 
@@ -280,6 +295,7 @@ void Distributor::deliver(Instant now, OpenRecord next,
   open->is_incomplete = recipients.size() < subscribers.size();
   ++flows_[window].open_records;
   if (open->is_lent) ++flows_[window].lent_records;
+  if (record.durable && record.is_to_any()) ++flows_[window].unordered_records;
   // One subscriber's acknowledgment must not let the message expire for another.
   const bool may_expire = record.is_call() && open->needs_ack && recipients.size() == 1;
   for (Subscriber* subscriber : recipients) {
@@ -287,8 +303,11 @@ void Distributor::deliver(Instant now, OpenRecord next,
     ++last_delivery_;
     ++subscriber->open_deliveries;
     open->pending.push_back(subscriber->client);
-    client.deliveries.emplace(last_delivery_,
-                              OpenDelivery{open, subscriber->id, subscriber->is_observer});
+    client.deliveries.emplace(
+        last_delivery_,
+        OpenDelivery{open, subscriber->id, subscriber->is_observer, subscriber->max_running_time});
+    if (record.durable && !subscriber->is_observer)
+      open_job(now, *subscriber, record, last_delivery_);
     client.windows(subscriber->is_observer).add(window, delivery_cost(record));
     if (record.is_request())
       requests_.insert({record.flow.peer, record.id, subscriber->client, last_delivery_});
@@ -322,15 +341,6 @@ std::optional<node::IncomingRecord> Distributor::take_request(Instant now, Clien
   return std::move(open->record);
 }
 
-bool Distributor::begin(ClientId client, std::uint64_t delivery) {
-  const auto& deliveries = clients_[client].deliveries;
-  const auto it = deliveries.find(delivery);
-  if (it == deliveries.end()) return false;
-  node::IncomingRecord& record = it->second.open->record;
-  if (std::exchange(record.durable.is_tracked, false)) core_.receiver().announce(record);
-  return true;
-}
-
 bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   Client& state = clients_[client];
   const auto entry = state.deliveries.extract(command.delivery);
@@ -341,6 +351,7 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
     requests_.erase({flow.peer, open.record.id, client, command.delivery});
   const bool was_full = state.consumed.total_usage() >= kProgramBytesMax;
   state.windows(entry.mapped().is_to_observer).remove(flow, delivery_cost(open.record));
+  if (entry.mapped().is_job()) close_job(now, client, entry.mapped(), command);
   const auto subscriber = state.subscribers.find(entry.mapped().subscription);
   if (subscriber != state.subscribers.end()) {
     --subscriber->second.open_deliveries;
@@ -365,6 +376,8 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   FlowState& flow_state = flows_.at(flow);
   const bool is_blocked = flow_state.is_blocked;
   if (open.pending.empty() && open.is_lent) --flow_state.lent_records;
+  if (open.pending.empty() && open.record.durable && open.record.is_to_any())
+    --flow_state.unordered_records;
   if (open.pending.empty() && --flow_state.open_records == 0) flows_.erase(flow);
   if (was_full) {
     core_.receiver().schedule_review();  // other flows are waiting too
@@ -411,6 +424,7 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
     return receiver.reject(rest, outcome == Outcome::kAborted ? Code::kAborted : Code::kDenied);
   if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
   if (open.is_canceled || (rest.is_call() && *rest.deadline <= now)) return;  // nobody waits
+  if (open.is_recalled) return receiver.reject(rest, Code::kReturned);
   if (rest.is_request() || flows_.at(open.window).is_draining)
     return receiver.put_back(now, std::move(rest));
   receiver.reject(rest, Code::kNoSubscriber);  // later messages may have been handled

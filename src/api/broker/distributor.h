@@ -6,6 +6,8 @@
 // their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
 // no consumer is expected is an ordinary message *lent* to them: they confirm it, and the node
 // still holds it for a consumer.
+//
+// consumer_credit.cc implements what only concerns durable messages.
 #pragma once
 #include <functional>
 
@@ -27,9 +29,10 @@ class Distributor {
 
   // These return false if the client has violated the protocol.
   bool subscribe(Instant now, ClientId client, const Subscribe& command);
-  bool begin(ClientId client, std::uint64_t delivery);
   bool settle(Instant now, ClientId client, const Settle& command);
   void unsubscribe(Instant now, ClientId client, std::uint64_t subscription);
+  void begin(Instant now, ClientId client, std::uint64_t delivery);
+  void handle_alive(Instant now, ClientId client);
   // Ends the delivery of a request. The caller must send the reply.
   std::optional<node::IncomingRecord> take_request(Instant now, ClientId client,
                                                    std::uint64_t delivery,
@@ -47,6 +50,10 @@ class Distributor {
     std::uint64_t serial = 0;  // unique among all clients
     std::size_t open_deliveries = 0;
     std::uint64_t missed = 0;  // not yet reported
+    std::uint32_t concurrency = 1;
+    Nanoseconds max_running_time = {};
+    std::size_t open_jobs = 0;                     // durable messages, running or waiting
+    std::optional<Nanoseconds> running_time = {};  // their moving average
   };
   struct Subscribers {
     std::vector<Subscriber*> consumers, observers;
@@ -61,11 +68,15 @@ class Distributor {
     bool is_denied = false;
     bool is_canceled = false;
     bool is_incomplete = false;  // some subscription has not handled it
+    bool has_started = false;    // as far as we know
+    bool is_recalled = false;
   };
   struct OpenDelivery {
     std::shared_ptr<OpenRecord> open;
     std::uint64_t subscription = 0;
     bool is_to_observer = false;
+    Nanoseconds max_running_time = {};  // zero once its timer has started
+    bool is_job() const { return !is_to_observer && open->record.durable; }
   };
   struct Client {
     std::map<std::uint64_t, Subscriber> subscribers;
@@ -73,6 +84,7 @@ class Distributor {
     PerPeerQuota<node::Flow> consumed{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
     PerPeerQuota<node::Flow> observed{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
     std::set<std::uint64_t> with_missed;
+    std::uint32_t unanswered_probes = 0;  // the reporting intervals since a Probe was sent
 
     PerPeerQuota<node::Flow>& windows(bool is_observer) {
       return is_observer ? observed : consumed;
@@ -88,10 +100,19 @@ class Distributor {
   struct FlowState {
     std::size_t open_records = 0;
     std::size_t lent_records = 0;
-    bool is_blocked = false;  // more records may be waiting
+    std::size_t unordered_records = 0;  // durable messages to `@any`
+    bool is_blocked = false;            // more records may be waiting
     // Set when the last consumer or observer leaves with records open. The flow then pauses until
     // they are settled, so that the next subscriber gets the unhandled ones first.
     bool is_draining = false;
+  };
+  // The durable messages of one producer and channel.
+  struct JobFlow {
+    std::map<std::pair<std::uint64_t, std::uint64_t>, ClientId> jobs;  // by record and delivery
+    node::JobCredit granted;
+    Instant last_used;
+    bool is_to_any = false;     // the latest of them
+    bool is_grant_due = false;  // even if the credit is unchanged
   };
 
   Subscribers subscribers_of(const node::KcpStreamKey& key) const;
@@ -110,13 +131,37 @@ class Distributor {
   void finish_observed(Instant now, const OpenRecord& open);
   void send_ack(Instant now, const OpenRecord& open);
 
+  bool is_frozen(const Subscriber& subscriber) const;
+  void keep_usable(Instant now, const node::Flow& flow, std::vector<Subscriber*>& consumers) const;
+  bool narrow_for_job(Instant now, const node::IncomingRecord& job,
+                      std::vector<Subscriber*>& consumers) const;
+  void open_job(Instant now, Subscriber& consumer, const node::IncomingRecord& job,
+                std::uint64_t delivery);
+  void close_job(Instant now, ClientId client, const OpenDelivery& delivery, const Settle& command);
+  void forget_job(Instant now, ClientId client, std::uint64_t delivery,
+                  const node::IncomingRecord& job);
+  void abandon_job(Instant now, ClientId client, std::uint64_t delivery,
+                   wire::MessageNack::Code code);
+  void recall(const node::JobRecalled& request);
+  void grant_soon(Instant now);
+  node::JobCredit credit_of(Instant now, const node::Flow& flow, const JobFlow& state,
+                            std::size_t producers) const;
+  void grant_credit(Instant now);
+  void report_jobs(Instant now);
+  void handle_job_alarm(Instant now);
+  void set_job_alarm();
+
   node::Node& core_;
   const Notify notify_;
   std::map<ClientId, Client> clients_;
   node::PatternMap<std::vector<Subscriber*>> subscribers_;
-  std::map<node::Flow, FlowState> flows_;   // those with open records
-  node::Selector<std::uint64_t> selector_;  // by Subscriber::serial
-  std::set<OpenRequest> requests_;          // the deliveries that can still be canceled
+  std::map<node::Flow, FlowState> flows_;    // those with open records
+  node::Selector<std::uint64_t> selector_;   // by Subscriber::serial
+  std::set<OpenRequest> requests_;           // the deliveries that can still be canceled
+  std::map<node::Flow, JobFlow> job_flows_;  // those that have jobs or wait for a free slot
+  DeadlineQueue<std::pair<ClientId, std::uint64_t>> job_deadlines_;  // by delivery
+  std::optional<Instant> grant_at_, report_at_;
+  Instant granted_at_;
   std::uint64_t last_delivery_ = 0;
   std::uint64_t last_serial_ = 0;
 };

@@ -16,7 +16,9 @@ template <class T, class Type>
 concept Is = std::same_as<std::remove_const_t<T>, Type>;
 
 // The fields of each structure in wire order, for both directions.
-auto fields(Is<Topic> auto& v) { return std::tie(v.kind, v.channel, v.is_observer); }
+auto fields(Is<Topic> auto& v) {
+  return std::tie(v.kind, v.channel, v.is_observer, v.concurrency, v.max_running_time);
+}
 auto fields(Is<wire::Durable> auto& v) {
   return std::tie(v.id, v.deliveries, v.label, v.after, v.is_tracked);
 }
@@ -27,13 +29,18 @@ auto fields(Is<Send> auto& v) {
   return std::tie(v.call, v.kind, v.peer, v.channel, v.batch, v.delivery);
 }
 auto fields(Is<Call> auto& v) {
-  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable, v.stall_timeout,
-                  v.headers);
+  return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable,
+                  v.reports_acceptance, v.headers);
 }
 auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
 auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
 auto fields(Is<Begin> auto& v) { return std::tie(v.delivery); }
-auto fields(Is<Settle> auto& v) { return std::tie(v.delivery, v.outcome, v.handled); }
+auto fields(Is<Settle> auto& v) {
+  return std::tie(v.delivery, v.outcome, v.handled, v.running_time);
+}
+auto fields(Is<Alive> auto&) { return std::tie(); }
+auto fields(Is<Probe> auto&) { return std::tie(); }
+auto fields(Is<Recall> auto& v) { return std::tie(v.subscription, v.from, v.delivery); }
 auto fields(Is<Cancel> auto& v) { return std::tie(v.call, v.let_expire); }
 auto fields(Is<Settled> auto& v) { return std::tie(v.call, v.peer); }
 auto fields(Is<Undelivered> auto& v) {
@@ -268,7 +275,9 @@ bool is_valid(const Call& call) {
 }
 bool is_valid(const Subscribe& subscribe) {
   const Topic& topic = subscribe.topic;
-  return is_valid_channel(topic.channel) && !(topic.is_observer && topic.is_requests());
+  return is_valid_channel(topic.channel) && !(topic.is_observer && topic.is_requests()) &&
+         topic.concurrency >= 1 && topic.concurrency <= kConcurrencyMax &&
+         topic.max_running_time >= 0ns && topic.max_running_time <= kTimeoutMax;
 }
 bool is_valid(const Deliver& delivery) {
   return delivery.offset <= delivery.buffer->size() &&

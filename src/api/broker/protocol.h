@@ -25,6 +25,8 @@ inline constexpr int kProtocolVersion = 5;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
 inline constexpr std::size_t kSubscriptionsMax = 16'384;
+// Per subscription. Larger values are reduced to this.
+inline constexpr std::uint32_t kConcurrencyMax = 1 << 20;
 // Caps timeouts so that adding them to the clock cannot overflow.
 inline constexpr Nanoseconds kTimeoutMax = std::chrono::hours(24 * 365);
 
@@ -64,8 +66,10 @@ inline Payload make_payload(ByteVector bytes) {
 struct Topic {
   enum class Kind : std::uint8_t { kMessages, kRequests, kCount };  // kMessages includes datagrams
   Kind kind = Kind::kMessages;
-  std::string channel;       // or a prefix followed by `*`
-  bool is_observer = false;  // of messages
+  std::string channel;                // or a prefix followed by `*`
+  bool is_observer = false;           // of messages
+  std::uint32_t concurrency = 1;      // see SubscribeOptions
+  Nanoseconds max_running_time = {};  // zero: no limit
   bool is_requests() const { return kind == Kind::kRequests; }
 };
 
@@ -113,8 +117,8 @@ struct Call {
   Nanoseconds timeout{};
   Payload data = make_payload({});
   wire::Durable durable = {};
-  Nanoseconds stall_timeout = {};  // see node::Outgoing
-  std::string headers = {};        // a header block
+  bool reports_acceptance = false;  // with Progressed; see node::Outgoing
+  std::string headers = {};         // a header block
 
   bool sends_record() const {
     return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
@@ -129,7 +133,8 @@ struct Subscribe {
 struct Unsubscribe {
   std::uint64_t subscription = 0;
 };
-// The handler of a tracked durable message is about to run.
+// The handler of a durable message is about to run. Sent if the message is tracked or recalled, or
+// if its running time is limited.
 struct Begin {
   std::uint64_t delivery = 0;
 };
@@ -148,14 +153,17 @@ struct Settle {
   std::uint64_t delivery = 0;
   Outcome outcome = Outcome::kHandled;
   std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply
+  Nanoseconds running_time = {};  // of a durable message
 };
+// Answers a Probe.
+struct Alive {};
 // Withdraws a Call, or releases its lock. Its result may already be on its way.
 struct Cancel {
   std::uint64_t call = 0;
   bool let_expire = false;  // the holder may still be working
 };
 using Command = std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Cancel, StreamCommand,
-                             Watch, Respond, Begin>;
+                             Watch, Respond, Begin, Alive>;
 
 // --- Notifications
 
@@ -207,6 +215,14 @@ struct Retract {
 struct Abandoned {
   std::uint64_t delivery = 0;
 };
+// The client must decline this durable message if it is still queued, and otherwise send Begin.
+struct Recall {
+  std::uint64_t subscription = 0;
+  Id from;
+  std::uint64_t delivery = 0;
+};
+// A client that holds durable messages must answer, or they are taken from it.
+struct Probe {};
 struct Missed {
   std::uint64_t subscription = 0;
   std::uint64_t count = 0;
@@ -216,12 +232,13 @@ struct Granted {
   std::uint64_t fence = 0;
   Instant until;
 };
-// The call's timeout has started again, because its data is moving.
+// The call's timeout has started again, because its data is moving or a consumer has accepted it.
 struct Progressed {
   std::uint64_t call = 0;
 };
-using Notification = std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted,
-                                  StreamNotification, WatchEvent, Retract, Progressed, Abandoned>;
+using Notification =
+    std::variant<Settled, Undelivered, Completed, Deliver, Missed, Granted, StreamNotification,
+                 WatchEvent, Retract, Progressed, Abandoned, Recall, Probe>;
 
 // The data of the calls that have structured arguments and results, encoded as a frame.
 using CallData = std::variant<OutgoingQuery, QueryResult, StatusRequest, PeerIdentity,

@@ -150,7 +150,8 @@ TEST_F(CAbiTest, DeferredMessageIsConfirmedOnlyWhenCompleted) {
     EXPECT_STREQ(message->id, "");
     *static_cast<ginnel_delivery**>(user) = ginnel_defer(message);
   };
-  ginnel_subscription* subscription = ginnel_on_message(node, "tele.*", defer, &delivery, &error_);
+  ginnel_subscription* subscription =
+      ginnel_on_message(node, "tele.*", defer, &delivery, nullptr, &error_);
   for (const bool completes : {true, false}) {
     delivery = nullptr;
     ASSERT_EQ(ginnel_send(node, "solo", "tele.wind", "x", 1, nullptr, &error_), GINNEL_OK);
@@ -180,7 +181,8 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
   int observed = 0;
   const auto count = [](void* user, const ginnel_message*) { ++*static_cast<int*>(user); };
   ginnel_subscription* observer = ginnel_observe(node, "jobs", count, &observed, &error_);
-  ginnel_subscription* consumer = ginnel_on_message(node, "jobs", reject, nullptr, &error_);
+  ginnel_subscription* consumer =
+      ginnel_on_message(node, "jobs", reject, nullptr, nullptr, &error_);
   ginnel_future* opening = ginnel_outbox_open(node, nullptr);
   ginnel_outbox* outbox = ginnel_future_wait(opening, -1)->outbox;
   ginnel_future_free(opening);
@@ -276,7 +278,7 @@ class CAbiLifetime : public CAbiTest {
     const auto handler = [](void* user, const ginnel_message*) {
       kFree(static_cast<Handle*>(user));
     };
-    subscription_ = ginnel_on_message(node_, "free", handler, handle, nullptr);
+    subscription_ = ginnel_on_message(node_, "free", handler, handle, nullptr, nullptr);
     ASSERT_EQ(ginnel_send(node_, "app", "free", "x", 1, nullptr, nullptr), GINNEL_OK);
   }
 
@@ -350,7 +352,7 @@ TEST_F(CAbiLifetime, CallbackClosesNodeDuringShutdown) {
 TEST(CAbi, RejectsNullNode) {
   ginnel_error error = GINNEL_ERROR_INIT;
   EXPECT_EQ(ginnel_send(nullptr, "bob", "chat", "x", 1, nullptr, &error), GINNEL_E_USAGE);
-  EXPECT_EQ(ginnel_on_message(nullptr, "chat", nullptr, nullptr, &error), nullptr);
+  EXPECT_EQ(ginnel_on_message(nullptr, "chat", nullptr, nullptr, nullptr, &error), nullptr);
   EXPECT_EQ(ginnel_poll(nullptr, 0, &error), GINNEL_E_USAGE);
   EXPECT_EQ(ginnel_fd(nullptr), -1);
   EXPECT_EQ(ginnel_open_stream(nullptr, "bob", "logs", 0), nullptr);

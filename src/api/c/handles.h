@@ -103,6 +103,16 @@ std::optional<Struct> read_struct(const Struct* from) {
   return out;
 }
 
+// Returns nullopt if read_struct() does.
+inline std::optional<SubscribeOptions> to_subscribe_options(
+    const ginnel_subscribe_options* options) {
+  constexpr std::int64_t kMillisecondsMax = INT64_MAX / 1'000'000;
+  const auto known = read_struct(options);
+  if (!known) return std::nullopt;
+  const auto time = std::clamp<std::int64_t>(known->max_running_time_ms, -1, kMillisecondsMax);
+  return SubscribeOptions{std::max(known->concurrency, 1u), std::chrono::milliseconds(time)};
+}
+
 inline const char* text_or_empty(const char* text) { return text ? text : ""; }
 inline std::span<const std::byte> to_span(const void* data, std::size_t size) {
   return {static_cast<const std::byte*>(data), data ? size : 0};

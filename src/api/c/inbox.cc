@@ -18,11 +18,15 @@ using ginnel::Inbox;
 namespace {
 
 ginnel_inbox* open_inbox(ginnel_node* node, Inbox::Kind kind, const char* channel,
-                         ginnel_inbox_fn ready, void* user, ginnel_error* error) {
+                         ginnel_inbox_fn ready, void* user, ginnel_error* error,
+                         const ginnel_subscribe_options* options = nullptr) {
+  const auto known = to_subscribe_options(options);
   ginnel_inbox* out = nullptr;
   call(
-      node && channel && ready, error,
-      [&] { return node->node.open_inbox(kind, channel, [=] { return ready(user) != 0; }); },
+      node && channel && ready && known, error,
+      [&] {
+        return node->node.open_inbox(kind, channel, [=] { return ready(user) != 0; }, *known);
+      },
       [&](std::unique_ptr<Inbox> inbox) { out = new ginnel_inbox{std::move(inbox)}; });
   return out;
 }
@@ -32,8 +36,9 @@ ginnel_inbox* open_inbox(ginnel_node* node, Inbox::Kind kind, const char* channe
 extern "C" {
 
 ginnel_inbox* ginnel_inbox_open(ginnel_node* node, const char* channel, ginnel_inbox_fn ready,
-                                void* user, ginnel_error* error) {
-  return open_inbox(node, Inbox::Kind::kMessages, channel, ready, user, error);
+                                void* user, const ginnel_subscribe_options* options,
+                                ginnel_error* error) {
+  return open_inbox(node, Inbox::Kind::kMessages, channel, ready, user, error, options);
 }
 
 ginnel_inbox* ginnel_inbox_open_observer(ginnel_node* node, const char* channel,

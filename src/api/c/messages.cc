@@ -126,9 +126,12 @@ ginnel_future* ginnel_send_request(ginnel_node* node, const char* peer, const ch
 }
 
 ginnel_subscription* ginnel_on_message(ginnel_node* node, const char* channel,
-                                       ginnel_message_fn handler, void* user, ginnel_error* error) {
-  return subscribe(node && channel && handler, error, [&] {
-    return node->node.on_message(channel, to_message_handler(handler, user));
+                                       ginnel_message_fn handler, void* user,
+                                       const ginnel_subscribe_options* options,
+                                       ginnel_error* error) {
+  const auto known = to_subscribe_options(options);
+  return subscribe(node && channel && handler && known, error, [&] {
+    return node->node.on_message(channel, to_message_handler(handler, user), *known);
   });
 }
 

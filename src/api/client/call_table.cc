@@ -65,9 +65,13 @@ void CallTable::handle(broker::Completed result) {
 }
 
 void CallTable::handle(broker::Progressed progressed) {
-  const std::lock_guard guard(mutex_);
+  std::unique_lock guard(mutex_);
   const auto it = entries_.find(progressed.call);
-  if (it != entries_.end()) it->second.deadline = executor_->now() + it->second.timeout;
+  if (it == entries_.end()) return;
+  it->second.deadline = executor_->now() + it->second.timeout;
+  const auto callback = std::exchange(it->second.progressed, nullptr);
+  guard.unlock();
+  if (callback) callback();
 }
 
 void CallTable::give_up(std::uint64_t call, const Error& reason) {

@@ -22,6 +22,10 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
   std::uint64_t start(broker::Call call, Done done, const CancelToken& token = {}) {
     return add(std::move(call), {.done = std::move(done)}, token);
   }
+  // Calls `accepted`, which is like Done, if a consumer has credit for the message.
+  void start_durable(broker::Call call, Done done, std::function<void()> accepted) {
+    add(std::move(call), {.done = std::move(done), .progressed = std::move(accepted)}, {});
+  }
   void lock(broker::Call call, LockDone done, Lock::OnLost on_lost, const CancelToken& token);
   bool has_writes() const;
 
@@ -43,7 +47,8 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     std::shared_ptr<LockState> lock = {};
     Nanoseconds timeout = {};
     Instant deadline = {};
-    bool is_write = false;  // to the key-value store
+    bool is_write = false;                  // to the key-value store
+    std::function<void()> progressed = {};  // called at most once
 
     void abandon(std::uint64_t call, const Error& reason) const;
   };

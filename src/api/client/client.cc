@@ -333,8 +333,11 @@ void Client::handle(broker::Notification notification) {
         } else if constexpr (std::same_as<Type, broker::Deliver> ||
                              std::same_as<Type, broker::Missed> ||
                              std::same_as<Type, broker::Abandoned> ||
+                             std::same_as<Type, broker::Recall> ||
                              std::same_as<Type, broker::Retract>) {
           in_->handle(std::move(value));
+        } else if constexpr (std::same_as<Type, broker::Probe>) {
+          out_->push(broker::Alive{});
         } else if constexpr (std::same_as<Type, broker::StreamNotification>) {
           streams_->handle(std::move(value));
         } else if constexpr (std::same_as<Type, broker::WatchEvent>) {

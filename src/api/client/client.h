@@ -33,6 +33,12 @@ class Client {
                   std::function<void(AckResult)> done, const CancelToken& token);
   // Returns the number of the call, or 0 if it is invalid.
   std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});
+  // Like start(), for a message that has passed check_message(). Sets Call::reports_acceptance if
+  // there is an `accepted`.
+  void start_durable(broker::Call call, CallTable::Done done, std::function<void()> accepted) {
+    call.reports_acceptance = accepted != nullptr;
+    calls_->start_durable(std::move(call), std::move(done), std::move(accepted));
+  }
   // Like start(), if only the data of the result matters.
   void fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token = {});
   // Blocks without running handlers, so it is only for calls that the Broker answers immediately.

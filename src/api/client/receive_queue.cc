@@ -21,6 +21,31 @@ wire::Reply to_reply(const std::optional<Error>& error, ConstBytes data, std::st
 
 }  // namespace
 
+// Counts the durable messages that a subscription is running. They end on any thread, with or
+// without the queue's mutex.
+struct ReceiveQueue::Slots {
+  // With the mutex held. After a failure, the next release() calls `wake`.
+  bool acquire() {
+    if (running >= limit) {
+      is_awaited = true;
+      if (running >= limit) return false;
+    }
+    ++running;
+    return true;
+  }
+  void release() {
+    --running;
+    if (is_awaited.exchange(false)) executor->post(wake);
+  }
+
+  const std::shared_ptr<Executor> executor;
+  const std::uint32_t limit;
+  const bool has_time_limit;
+  const Executor::Task wake;
+  std::atomic<std::uint32_t> running{0};
+  std::atomic<bool> is_awaited{false};
+};
+
 // One delivery. Unless a reply settles it, that happens when its last owner lets go, so there is no
 // way to drop a message without telling the node.
 class ReceiveQueue::Incoming final : public Delivery::Batch {
@@ -37,8 +62,11 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     if (is_answered_) return;
     if (totals_->is_closed && !delivery.is_call)
       totals_->unhandled += wire::count_messages(rest_) + declined_;
-    out_->push(broker::Settle{delivery.delivery, outcome(), std::min(handled_, first_declined_)},
+    const Nanoseconds running_time = slots_ ? slots_->executor->now() - started_at_ : 0ns;
+    out_->push(broker::Settle{delivery.delivery, outcome(), std::min(handled_, first_declined_),
+                              running_time},
                connection_);
+    if (slots_) slots_->release();
     --totals_->unsettled;
   }
 
@@ -48,6 +76,16 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   }
 
   // --- Handler thread, or an inbox that holds the queue's mutex
+
+  // These two need the mutex on the handler thread too. Returns false if all slots are occupied.
+  bool occupy(const std::shared_ptr<Slots>& slots, Instant now) {
+    if (slots_ || !slots || !delivery.durable) return true;
+    if (!slots->acquire()) return false;
+    slots_ = slots;
+    started_at_ = now;
+    return true;
+  }
+  bool has_slot() const { return slots_ != nullptr; }
 
   ConstBytes rest() const { return rest_; }
   bool has_next() const { return delivery.is_call ? handled_ == 0 : !rest_.empty(); }
@@ -74,8 +112,10 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
 
   // The notice must leave this process before the handler can crash it. Call it without locks.
   void announce(Executor& executor) {
-    if (!delivery.durable.is_tracked) return;
-    out_->push(broker::Begin{delivery.delivery}, connection_);
+    const bool is_tracked = delivery.durable.is_tracked;
+    if (is_tracked || (slots_ && slots_->has_time_limit))
+      out_->push(broker::Begin{delivery.delivery}, connection_);
+    if (!is_tracked) return;
     out_->transmit_now();
     // An embedded node transmits at the end of its loop's iteration.
     executor.run_posted();
@@ -122,6 +162,8 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   ConstBytes rest_ = delivery.data();
   std::uint32_t handled_ = 0;
   bool is_answered_ = false;
+  std::shared_ptr<Slots> slots_;  // set while it occupies one
+  Instant started_at_;
   std::optional<broker::Settle::Outcome> forced_outcome_;
   std::mutex mutex_;  // guards the members below
   std::uint32_t first_declined_ = UINT32_MAX;
@@ -177,6 +219,17 @@ Subscription ReceiveQueue::add(const std::shared_ptr<Subscriber>& subscriber,
   if (executor_->is_muted()) return Subscription(node_closed_error());
   const broker::Topic& topic = subscriber->topic;
   subscriber->missed = listener->missed();
+  if (!topic.is_observer) {
+    const auto wake = [weak_self = weak_from_this(), weak = std::weak_ptr(subscriber)] {
+      const auto self = weak_self.lock();
+      const auto waiting = weak.lock();
+      if (!self || !waiting) return;
+      Guard lock(self->mutex_);
+      self->schedule(lock, waiting);
+    };
+    subscriber->slots.reset(
+        new Slots{executor_, topic.concurrency, topic.max_running_time > 0ns, wake});
+  }
   const Guard lock(mutex_);
   if (withdrawn_.contains(topic.kind)) return Subscription(node_closed_error());
   if (subscribers_.size() == broker::kSubscriptionsMax) {
@@ -247,6 +300,24 @@ void ReceiveQueue::handle(const broker::Retract& retract) {
     incoming->is_retracted |= incoming->delivery.channel == retract.channel;
 }
 
+void ReceiveQueue::handle(const broker::Recall& recall) {
+  Guard lock(mutex_);
+  const auto it = subscribers_.find(recall.subscription);
+  const auto subscriber = it == subscribers_.end() ? nullptr : it->second;
+  if (subscriber && subscriber->queues.contains(recall.from)) {
+    Queue& queue = subscriber->queues.at(recall.from);
+    const auto job = std::find_if(queue.rbegin(), queue.rend(), [&](const auto& incoming) {
+      return incoming->delivery.delivery == recall.delivery;
+    });
+    if (job != queue.rend() && !(*job)->has_slot()) {
+      queue.erase(std::next(job).base());
+      if (queue.empty()) subscriber->queues.erase(recall.from);
+      return schedule(lock, subscriber);  // it may have held back other messages
+    }
+  }
+  out_->push(broker::Begin{recall.delivery});
+}
+
 void ReceiveQueue::handle(const broker::Missed& missed) {
   const Guard lock(mutex_);
   if (const auto it = subscribers_.find(missed.subscription); it != subscribers_.end())
@@ -298,17 +369,22 @@ std::optional<ReceiveQueue::Admitted> ReceiveQueue::admit_request(Subscriber& su
 // Returns the queue whose first delivery is next, or null. finish_messages() must follow.
 ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
   const auto previous = last_served;
-  while (!queues.empty()) {
+  for (std::size_t blocked = 0; blocked < queues.size();) {
     Queue& queue = next_queue();
     Incoming& incoming = *queue.front();
     const broker::Deliver& delivery = incoming.delivery;
     const std::uint64_t after = delivery.durable.after;
-    const bool would_overtake = after != 0 && !labels.contains({delivery.from, after});
+    const bool would_overtake = after != 0 && !serials.contains({delivery.from, after});
     if (incoming.is_retracted || would_overtake) {
       pop();
+      blocked = 0;
       continue;
     }
     if (!delivery.is_call) return &queue;
+    if (!incoming.occupy(slots, now)) {
+      ++blocked;
+      continue;
+    }
     // A durable message would come back, out of order, so it is dropped only once it has expired.
     const bool may_yield = !delivery.durable && (queues.size() > 1 || queue.size() > 1);
     running = shedder.admit(now, {incoming.arrived_at, delivery.deadline, may_yield});
@@ -316,22 +392,30 @@ ReceiveQueue::Queue* ReceiveQueue::Subscriber::admit_messages(Instant now) {
     if (now < delivery.deadline) incoming.shed();
     pop();
     last_served = previous;
+    blocked = 0;
   }
+  last_served = previous;
   return nullptr;
+}
+
+void ReceiveQueue::Subscriber::forget_label(const Id& from, std::uint64_t label) {
+  if (const auto serial = serials.extract({from, label})) labels.erase({from, serial.mapped()});
 }
 
 void ReceiveQueue::Subscriber::finish_messages(Instant now, Incoming& incoming) {
   if (const auto admission = std::exchange(running, std::nullopt)) shedder.finish(now, *admission);
   const broker::Deliver& delivery = incoming.delivery;
   if (!delivery.durable || incoming.has_next()) return;
-  labels.erase({delivery.from, delivery.durable.after});
+  forget_label(delivery.from, delivery.durable.after);
   if (delivery.durable.label == 0 || incoming.has_failed()) return;
   if (labels.size() >= kLabelsMax) {
     const auto oldest = labels.lower_bound({delivery.from, 0});
     const auto end = labels.upper_bound({delivery.from, UINT64_MAX});
-    if (std::ranges::next(oldest, kGuaranteedLabels, end) != end) labels.erase(oldest);
+    if (std::ranges::next(oldest, kGuaranteedLabels, end) != end)
+      forget_label(delivery.from, oldest->second);
   }
-  labels.emplace(delivery.from, delivery.durable.label);
+  if (serials.emplace(std::pair(delivery.from, delivery.durable.label), ++last_serial).second)
+    labels.emplace(std::pair(delivery.from, last_serial), delivery.durable.label);
 }
 
 // --- Handler thread
@@ -343,7 +427,8 @@ void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
   }
   if (subscriber->topic.is_requests()) return deliver_request(subscriber);
   Guard lock(mutex_);
-  if (const Queue* queue = subscriber->admit_messages(executor_->now())) {
+  const Queue* const queue = subscriber->admit_messages(executor_->now());
+  if (queue) {
     const auto incoming = queue->front();
     lock.unlock();
     incoming->announce(*executor_);
@@ -354,7 +439,7 @@ void ReceiveQueue::run(const std::shared_ptr<Subscriber>& subscriber) {
     if (is_done) subscriber->pop();
   }
   subscriber->is_scheduled = false;
-  schedule(lock, subscriber);
+  if (queue) schedule(lock, subscriber);  // otherwise, an arrival or a free slot does that
 }
 
 // Returns false if the turn has ended before the delivery.

@@ -28,6 +28,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   void resubscribe();
   void handle(broker::Deliver delivery);
   void handle(const broker::Retract& retract);
+  void handle(const broker::Recall& recall);
   void handle(const broker::Missed& missed);
   void handle(broker::Abandoned abandoned) { callers_->cancel(abandoned.delivery); }
   // No reply can reach the callers of the requests that have arrived so far.
@@ -50,6 +51,7 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
   };
   class Incoming;
   class RunningRequest;
+  struct Slots;
   class InboxImpl;
   // Beyond this, one is forgotten, and the message after it goes back to its outbox.
   static constexpr std::size_t kLabelsMax = 4096;
@@ -66,12 +68,17 @@ class ReceiveQueue : public std::enable_shared_from_this<ReceiveQueue> {
     LoadShedder shedder = {};
     std::optional<LoadShedder::Admission> running = {};  // an acknowledged message
     // The durable messages that have not failed here, and whose successors have yet to arrive.
-    std::set<std::pair<Id, std::uint64_t>> labels = {};
+    // Each label has a serial number, by which the oldest of a sender is found.
+    std::map<std::pair<Id, std::uint64_t>, std::uint64_t> serials = {};  // by label
+    std::map<std::pair<Id, std::uint64_t>, std::uint64_t> labels = {};   // by serial
+    std::uint64_t last_serial = 0;
+    std::shared_ptr<Slots> slots = {};  // null for an observer
 
     Queue& next_queue();
     // Removes the first delivery of the last served queue, unless the queues have been cleared.
     void pop();
     Queue* admit_messages(Instant now);
+    void forget_label(const Id& from, std::uint64_t label);
     void finish_messages(Instant now, Incoming& incoming);
   };
   struct Admitted {

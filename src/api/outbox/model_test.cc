@@ -1,6 +1,8 @@
 // Runs the scheduler on a real SQLite file, with modeled receivers and in virtual time.
 #include <gtest/gtest.h>
 
+#include <cmath>
+
 #include "api/outbox/scheduler/scheduler.h"
 #include "api/outbox/sqlite_storage.h"
 #include "api/outbox/testing/temporary_file.h"
@@ -139,7 +141,7 @@ class Model final : private Storage {
     };
     return std::ranges::min_element(receivers, {}, load)->first;
   }
-  // A receiver handles a queued message even if the attempt has stalled or expired.
+  // A receiver handles a queued message even if the attempt has expired.
   void transmit(const Attempt& attempt) {
     const std::string peer = resolve(attempt.entry.to.peer);
     Receiver& receiver = receivers[peer];
@@ -165,9 +167,12 @@ class Model final : private Storage {
       return;
     }
     receiver.busy_until = std::max(receiver.busy_until, now + 20ms) + receiver.handler_time;
-    const bool is_stalled = receiver.handler_time > attempt.stall_timeout;
-    const Instant end =
-        now + (is_stalled ? std::min(attempt.stall_timeout, attempt.timeout) : attempt.timeout);
+    if (attempt.reports_acceptance) {
+      const Instant accepted = std::max(now, receiver.busy_until - receiver.handler_time - 100ms);
+      events_.emplace(std::min(accepted, now + attempt.timeout),
+                      [=, this] { scheduler_->handle_accepted(attempt.entry.sequence); });
+    }
+    const Instant end = now + attempt.timeout;
     const bool is_late = receiver.busy_until > end;
     if (is_late) events_.emplace(end, [=] { finish({Error{Errc::kTimeout}}); });
     events_.emplace(receiver.busy_until, [=, this, epoch = epochs_[peer]] {
@@ -440,60 +445,29 @@ TEST(OutboxModel, DeadLetterIsSentAgainEvenAfterItsTtl) {
   EXPECT_EQ(model.usage().bytes, 0u);
 }
 
-TEST(OutboxAny, FirstAttemptAtAHungSubscriberBlocksNoOthers) {
-  for (const std::size_t bytes : {8, 1 << 20}) {
-    Model model;
-    model.receivers = {{"a", {.handler_time = 24h}}, {"b", {}}};
-    ASSERT_TRUE(model.send("@any", 20, {}, bytes));
-    model.run(1s);
-    EXPECT_EQ(model.pending(), model.receivers["a"].unanswered);
-    EXPECT_LE(model.pending(), 4u);
-    model.run(kStallTimeoutMin);
-    EXPECT_EQ(model.pending(), 0u);
-    EXPECT_EQ(model.receivers["b"].attempts, 20u);
+// Credit, and consumers that hang, are tested with real nodes in sim/library/jobs_test.cc.
+TEST_P(OutboxSeed, WithoutAFaultNoJobRunsTwice) {
+  Model model(GetParam());
+  for (int step = 0; step < 100; ++step) {
+    const std::string peer(1, "abc"[model.rng.index(3)]);
+    model.receivers[peer].handler_time =
+        std::llround(std::pow(1h / 1ms, model.rng.uniform())) * 1ms;
+    ASSERT_TRUE(model.send(model.rng.chance(0.5) ? "@any" : peer, 1 + model.rng.index(20)));
+    model.run(model.rng.between(0s, 10min));
   }
+  model.run(2000h);
+  EXPECT_EQ(model.pending(), 0u);
+  for (const auto& [id, record] : model.records) ASSERT_EQ(record.seen, 1u);
 }
 
-TEST(OutboxAny, SubscriberThatHangsWithHalfOfALargeWindowBlocksNoOthers) {
-  for (const Nanoseconds handler_time : {0ms, 20ms}) {
+TEST(OutboxModel, BacklogOfASlowReceiverStaysOnDisk) {
+  for (const std::string peer : {"a", "@any"}) {
     Model model;
-    model.receivers = {{"a", {}}, {"b", {}}};
-    ASSERT_TRUE(model.send("@any", 3000));
-    model.run(1s);
-    model.receivers["a"].handler_time = 24h;
-    model.receivers["b"].handler_time = handler_time;
-    ASSERT_TRUE(model.send("@any", 2000));
-    model.run(1500 * handler_time + 1s);
-    EXPECT_EQ(model.receivers["a"].unanswered, kBurstMessagesMax / 2);
-    EXPECT_EQ(model.pending(), kBurstMessagesMax / 2);
-    model.run(kStallTimeoutMin);
-    EXPECT_EQ(model.pending(), 0u);
-    for (const auto& [id, record] : model.records) ASSERT_EQ(record.handled, 1);
-  }
-}
-
-TEST(OutboxAny, StuckMessagesDoNotFillAWindowThatAFailureHasShrunk) {
-  Model model;
-  model.receivers = {{"a", {}}, {"b", {}}};
-  ASSERT_TRUE(model.send("@any", 1000));
-  model.run(1s);
-  model.receivers["a"].handler_time = 24h;
-  ASSERT_TRUE(model.send("@any", 200));
-  model.run(1ms);
-  model.disconnect("b");
-  model.receivers["b"].is_online = true;
-  model.run(2s);
-  EXPECT_EQ(model.pending(), 100u);
-}
-
-TEST(OutboxAny, SlowSubscriberGetsFewDuplicates) {
-  for (const auto& [handler_time, duplicates] : {std::pair(1s, 0u), {50s, 12u}, {600s, 48u}}) {
-    Model model;
-    model.receivers["a"].handler_time = handler_time;
-    ASSERT_TRUE(model.send("@any", 500));
-    model.run(550 * handler_time);
-    EXPECT_EQ(model.pending(), 0u);
-    EXPECT_LE(model.receivers["a"].attempts, 500 + duplicates);
+    model.receivers["a"].handler_time = 10s;
+    ASSERT_TRUE(model.send(peer, 2000));
+    model.run(1h);
+    EXPECT_EQ(model.pending(), 2000u - 359);
+    EXPECT_LT(model.receivers["a"].unanswered, 16u);
   }
 }
 

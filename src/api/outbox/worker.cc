@@ -147,6 +147,7 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
     Input input = wait_for_input(scheduler.next_timeout());
     is_last = input.is_last;
     const Instant now = io::now();
+    for (const Sequence sequence : input.feedback.accepted) scheduler.handle_accepted(sequence);
     for (const auto& [sequence, result] : input.feedback.results)
       scheduler.handle_result(now, sequence, result);
     for (const auto& [sequence, was_handled] : input.feedback.reports)
@@ -183,7 +184,7 @@ OutboxWorker::Input OutboxWorker::wait_for_input(std::optional<Instant> deadline
   std::unique_lock lock(mutex_);
   has_input_.wait_for(lock, std::max(sleep, 0ns), [this] {
     return is_closed_ || !queue_.empty() || !tasks_.empty() || !feedback_.results.empty() ||
-           !feedback_.reports.empty();
+           !feedback_.reports.empty() || !feedback_.accepted.empty();
   });
   Input input{.feedback = std::exchange(feedback_, {}),
               .tasks = std::exchange(tasks_, {}),
@@ -236,20 +237,30 @@ void OutboxWorker::publish(const outbox::Storage& storage, const outbox::Schedul
 void OutboxWorker::transmit(std::vector<outbox::Attempt>& burst) {
   for (outbox::Attempt& attempt : burst) {
     outbox::Entry& entry = attempt.entry;
-    client_.start({.kind = broker::Call::Kind::kAcked,
-                   .peer = std::move(entry.to.peer),
-                   .channel = std::move(entry.to.channel),
-                   .timeout = attempt.timeout,
-                   .data = broker::make_payload(std::move(entry.data)),
-                   .durable = {std::move(entry.id), entry.deliveries, attempt.label, attempt.after,
-                               attempt.is_tracked},
-                   .stall_timeout = attempt.stall_timeout,
-                   .headers = std::move(entry.headers)},
-                  [self = shared_from_this(), sequence = entry.sequence](broker::Completed result) {
-                    self->add_result(sequence, {std::move(result.error), result.was_delivered,
-                                                result.is_rejected});
-                  });
+    std::function<void()> accepted;
+    if (attempt.reports_acceptance)
+      accepted = std::bind_front(&OutboxWorker::add_accepted, shared_from_this(), entry.sequence);
+    client_.start_durable(
+        {.kind = broker::Call::Kind::kAcked,
+         .peer = std::move(entry.to.peer),
+         .channel = std::move(entry.to.channel),
+         .timeout = attempt.timeout,
+         .data = broker::make_payload(std::move(entry.data)),
+         .durable = {std::move(entry.id), entry.deliveries, attempt.label, attempt.after,
+                     attempt.is_tracked},
+         .headers = std::move(entry.headers)},
+        [self = shared_from_this(), sequence = entry.sequence](broker::Completed result) {
+          self->add_result(sequence,
+                           {std::move(result.error), result.was_delivered, result.is_rejected});
+        },
+        std::move(accepted));
   }
+}
+
+void OutboxWorker::add_accepted(Sequence sequence) {
+  const std::lock_guard lock(mutex_);
+  feedback_.accepted.push_back(sequence);
+  has_input_.notify_one();
 }
 
 void OutboxWorker::add_result(Sequence sequence, outbox::AttemptResult result) {

@@ -56,8 +56,9 @@ class OutboxWorker final : public Backend::Dependent,
   // Returns what to call once its effects have been published.
   using Task = std::function<Executor::Task(outbox::Scheduler&, outbox::Storage&)>;
   struct Report;
-  // Both are bounded by what the scheduler has handed out.
+  // All are bounded by what the scheduler has handed out.
   struct Feedback {
+    std::vector<Sequence> accepted;
     std::vector<std::pair<Sequence, outbox::AttemptResult>> results;
     std::vector<std::pair<Sequence, bool>> reports;
   };
@@ -83,6 +84,7 @@ class OutboxWorker final : public Backend::Dependent,
                Sequence next_sequence);
   // --- I/O thread
   void transmit(std::vector<outbox::Attempt>& burst);
+  void add_accepted(Sequence sequence);
   void add_result(Sequence sequence, outbox::AttemptResult result);
   // --- Handler thread
   void report(const outbox::Expiry& expiry);

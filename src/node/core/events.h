@@ -31,6 +31,18 @@ struct AckCompleted {
   bool was_delivered = false;  // a handler had the message, despite the error
   bool is_rejected = false;    // permanently: by the handler, or because of its headers
 };
+// A consumer has credit for a durable message; see Outgoing::reports_acceptance.
+struct DurableAccepted {
+  std::uint64_t call = 0;
+};
+// A producer wants a durable message back, unless its handler has started.
+struct JobRecalled {
+  Id from;
+  std::string channel;
+  std::uint64_t id = 0;
+};
+// See MessageReceiver::set_alarm().
+struct ReceiverAlarm {};
 // Messages that no application has confirmed.
 struct Undelivered {
   Id peer;                // nil if the name did not resolve
@@ -235,8 +247,8 @@ using EventVariant =
                  StreamIncoming, StreamReadable, StreamWritable, Deregistered, MasterChanged,
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
-                 AdminKeyRemoved, KvCompleted, KvProgressed, LookupFinished, RequestCanceled,
-                 PortsChanged>;
+                 AdminKeyRemoved, KvCompleted, KvProgressed, DurableAccepted, JobRecalled,
+                 ReceiverAlarm, LookupFinished, RequestCanceled, PortsChanged>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

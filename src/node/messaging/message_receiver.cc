@@ -200,6 +200,10 @@ std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
 }
 
 void MessageReceiver::pump(Instant now) {
+  if (alarm_ && *alarm_ <= now) {
+    alarm_.reset();
+    emit(ReceiverAlarm{});
+  }
   while (const auto pattern = awaited_until_.take_expired(now)) awaited_.erase(*pattern);
   if (std::exchange(needs_review_, false) || (review_at_ && *review_at_ <= now)) review(now);
   while (const auto key = expiries_.take_expired(now)) expire_if_unsubscribed(*key);
@@ -271,6 +275,8 @@ void MessageReceiver::acknowledge(const IncomingRecord& record) {
 
 void MessageReceiver::reject(const IncomingRecord& record, Code code) {
   if (record.is_confirmed) return;
+  if (code > Code::kStarted && !takes_credit(record.flow.peer))
+    code = code == Code::kTimedOut ? Code::kHandlerFailed : Code::kOverloaded;
   // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
   const std::uint32_t observed = record.observed == IncomingRecord::kAll ? 0 : record.observed;
   send_ack(record.flow.peer, wire::MessageNack{record.id, code, record.handled + observed});
@@ -278,6 +284,43 @@ void MessageReceiver::reject(const IncomingRecord& record, Code code) {
 
 void MessageReceiver::announce(const IncomingRecord& record) {
   send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kStarted});
+}
+
+// --- Credit
+
+// Compatibility with 0.3: such a sender knows neither credit nor the codes that came with it.
+bool MessageReceiver::takes_credit(const Id& peer) const {
+  const Session* session = find(peer);
+  return peer == self_.id || (session && session->hello.negotiated().is_current());
+}
+
+// Reports are repeated, so they need not pile up for a peer that does not acknowledge them.
+bool MessageReceiver::may_report(const Id& peer) const {
+  if (peer == self_.id) return true;
+  const Session* session = find(peer);
+  return takes_credit(peer) && session->has_streams() &&
+         session->messages.channels->control_outstanding() < kControlWindowBytes;
+}
+
+void MessageReceiver::report_in_progress(const IncomingRecord& record) {
+  if (may_report(record.flow.peer))
+    send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kInProgress});
+}
+
+void MessageReceiver::grant(const Flow& flow, JobCredit credit) {
+  if (may_report(flow.peer))
+    send_ack(flow.peer, wire::Credit{credit.slots, credit.limit, flow.key.channel});
+}
+
+void MessageReceiver::handle_recall(const Id& from, const wire::Recall& recall) {
+  if (const auto record = release({from, recall.message_id}))
+    return reject(*record, Code::kReturned);
+  emit(JobRecalled{from, recall.channel, recall.message_id});
+}
+
+Nanoseconds MessageReceiver::rtt(const Id& peer) const {
+  const Session* session = find(peer);
+  return session && session->link() ? session->link()->path().smoothed_rtt() : 0ns;
 }
 
 // --- Shutdown

@@ -16,6 +16,7 @@
 #include "base/per_peer_quota.h"
 #include "base/pop_front.h"
 #include "base/timers.h"
+#include "node/messaging/job_credit.h"
 #include "node/messaging/subscriptions.h"
 #include "node/messaging/suspended_channels.h"
 #include "proto/wire/acknowledgement.h"
@@ -91,6 +92,13 @@ class MessageReceiver : Component {
   bool needs_consumer(const IncomingRecord& record) const;
   // Tells the sender that the handler is starting.
   void announce(const IncomingRecord& record);
+  // These two do nothing if the sender would not understand them.
+  void report_in_progress(const IncomingRecord& record);
+  void grant(const Flow& flow, JobCredit credit);
+  // Zero if it is unknown.
+  Nanoseconds rtt(const Id& peer) const;
+  // Emits ReceiverAlarm at that time, instead of at an earlier call's. Consumers have no timers.
+  void set_alarm(std::optional<Instant> at) { alarm_ = at; }
   // Returns all waiting and future records to their senders. The result is the number of messages
   // in the batches that were waiting.
   std::size_t stop(Instant now);
@@ -99,6 +107,7 @@ class MessageReceiver : Component {
 
   void handle_arrived(Instant now, const Flow& flow);
   void handle_cancel(const Id& from, std::uint64_t id);
+  void handle_recall(const Id& from, const wire::Recall& recall);
   void handle_datagram(const Session& session, ConstBytes body);
   void handle_session_ready(const Session& session);
   // Drops the held calls of a peer that no longer waits for them, and cancels its other requests.
@@ -108,7 +117,9 @@ class MessageReceiver : Component {
   // Checks the waiting records against the subscriptions and access rules in the next pump().
   void schedule_review() { needs_review_ = true; }
   void pump(Instant now);
-  std::optional<Instant> next_timeout() const { return earlier(review_at_, expiries_.next()); }
+  std::optional<Instant> next_timeout() const {
+    return earlier(earlier(review_at_, alarm_), expiries_.next());
+  }
   // Returns the next acknowledgment for a record that this node sent to itself.
   std::optional<ControlArrived> poll_local_ack() { return pop_front(local_acks_); }
 
@@ -134,6 +145,8 @@ class MessageReceiver : Component {
   void expire_if_unsubscribed(const HeldKey& key);
   void review(Instant now);
   void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }
+  bool takes_credit(const Id& peer) const;
+  bool may_report(const Id& peer) const;
   void send_ack(const Id& to, const auto& ack);
 
   Service<ChannelAcl> acl_;
@@ -149,6 +162,7 @@ class MessageReceiver : Component {
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
   std::list<ControlArrived> local_acks_;
   std::optional<Instant> review_at_;
+  std::optional<Instant> alarm_;
   Flow first_reviewed_;
   bool needs_review_ = false;
   bool is_stopping_ = false;

@@ -136,6 +136,7 @@ void MessageSender::route_detached(Instant now) {
 }
 
 void MessageSender::route(Instant now, Record& record) {
+  if (record.durable && has_older_waiting_job(record)) return wait_for_credit(now, record);
   const bool is_next =
       !table_.has_unrouted() || !table_.first_unrouted(record.peer_text, record.key());
   if (is_next && try_route(now, record)) return;
@@ -181,6 +182,7 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     back_off(now, record);
     return true;
   }
+  if (record.durable && !apply_credit(now, record, candidates)) return true;
   std::vector<Selector<Id>::Candidate> ranked;
   for (const auto& node : candidates) {
     auto& candidate = ranked.emplace_back(subscriptions_.assess(now, node));
@@ -220,10 +222,7 @@ void MessageSender::enqueue(Instant now, Record& record, const Id& peer) {
   } else {
     timers_.stop(record.id);
   }
-  if (record.durable) {
-    durable_flows_.try_emplace({peer, record.key()}, SubscriberProgress{now});
-    check_later(now);
-  }
+  if (record.durable) track_durable(now, record);
   const auto* flow = table_.find_flow(peer, record.key());
   if ((!flow || flow->queued.empty()) && transmit(now, record)) return;
   table_.set_state(record, State::kQueued);
@@ -365,6 +364,7 @@ void MessageSender::resume(Instant now, const Id& peer) {
 
 void MessageSender::resume(Instant now) {
   route_detached(now);
+  dispatch_jobs(now);
   for (Record* record : table_.unrouted_heads()) {
     const std::string peer_text = record->peer_text;
     const KcpStreamKey key = record->key();
@@ -378,9 +378,11 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
   route_detached(now);
   resume(now, peer);
   should_resume_ |= table_.has_unrouted();
+  should_dispatch_ |= !waiting_jobs_.empty();
 }
 
 void MessageSender::pump(Instant now) {
+  if (should_dispatch_) dispatch_jobs(now);
   while (std::exchange(should_resume_, false)) resume(now);
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();

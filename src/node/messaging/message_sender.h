@@ -2,7 +2,7 @@
 // handled it, and every other way out of the table produces a report.
 //
 // Implemented in message_sender.cc (routing and transmission), outcomes.cc (acknowledgments,
-// failures and timeouts) and publishing.cc.
+// failures and timeouts), publishing.cc and jobs.cc (durable messages).
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
@@ -65,6 +65,7 @@ class MessageSender : Component {
   void handle_ack(Instant now, const Id& from, std::uint64_t id);
   void handle_nack(Instant now, const Id& from, const wire::MessageNack& nack);
   void handle_reply(Instant now, const Id& from, std::uint64_t id, ConstBytes body);
+  void handle_credit(Instant now, const Id& from, const wire::Credit& credit);
   void handle_go_away(Instant now, Session& session, std::uint64_t last_id);
   void handle_master_change();
 
@@ -84,7 +85,9 @@ class MessageSender : Component {
   // Completes deferred work. Call it before transmitting.
   void pump(Instant now);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const { return earlier(timers_.next(), check_at_); }
+  std::optional<Instant> next_timeout() const {
+    return earlier(timers_.next(), earlier(check_at_, recall_at_));
+  }
 
  private:
   using Record = OutgoingRecord;
@@ -99,6 +102,14 @@ class MessageSender : Component {
     std::size_t unacknowledged_bytes = 0;
     std::uint64_t cut_off_until = 0;  // the subscriber is skipped while this record exists
   };
+  struct DurableFlow {
+    SubscriberProgress progress;
+    std::optional<JobCredit> credit = {};
+    std::optional<Instant> forget_at = {};
+    std::vector<std::uint64_t> unaccepted = {};  // records that still owe a DurableAccepted
+  };
+  using Consumers = std::vector<ChannelDirectory::Listener>;
+  using JobQueueKey = std::pair<std::string, std::string>;  // the target and the channel
 
   void start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement);
   void route_detached(Instant now);
@@ -124,13 +135,29 @@ class MessageSender : Component {
   void withdraw(const Record& record);
   void handle_timer(Instant now, Record& record);
   void time_out(Instant now, Record& record);
-  bool check_stall(Instant now, const Flow& flow, SubscriberProgress& progress);
   void update_progress(Instant now, const Record& oldest, SubscriberProgress& progress);
   Error timeout_error(const Record& record) const;
   void fail(Record& record, const Error& reason);
   void fail(Record& record, const Error& reason, Fate fate);
   void report(const Outgoing& batch, const Error& reason, Fate fate);
   void erase(Record& record);
+
+  bool grants_credit(const Id& peer) const;
+  JobCredit unused_credit(const Flow& flow);
+  void handle_credit_change(Instant now, const Flow& flow);
+  void pause_consumer(Instant now, const Record& record);
+  void prefer_healthy(Instant now, const Record& job, Consumers& consumers) const;
+  bool apply_credit(Instant now, Record& job, Consumers& consumers);
+  bool has_older_waiting_job(const Record& job) const;
+  void wait_for_credit(Instant now, Record& job);
+  void stop_waiting(const Record& job);
+  void dispatch_jobs(Instant now);
+  void track_durable(Instant now, Record& record);
+  std::size_t idle_capacity(Instant now, const Record& job);
+  void recall_jobs(Instant now);
+  bool recall(Instant now, Record& job);
+  void handle_report(Instant now, Record& record);
+  bool check_durable_flow(Instant now, const Flow& flow, DurableFlow& state);
 
   bool try_publish(Instant now, Record& record);
   bool check_subscriber(Instant now, const Flow& flow, SubscriberProgress& progress);
@@ -151,7 +178,10 @@ class MessageSender : Component {
   DeadlineQueue<std::uint64_t> timers_;  // by record
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
-  std::map<Flow, SubscriberProgress> durable_flows_;
+  std::map<Flow, DurableFlow> durable_flows_;
+  std::map<JobQueueKey, RecordTable::Ids> waiting_jobs_;  // for credit; none is empty
+  std::optional<Instant> recall_at_;
+  bool should_dispatch_ = false;
   std::optional<Instant> check_at_;
   bool should_resume_ = false;
 };

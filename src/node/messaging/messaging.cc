@@ -167,6 +167,9 @@ void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, 
   if (type == wire::ControlType::kMessageAck) {
     if (const auto ack = out_.parsed(wire::parse<wire::MessageAck>(body)))
       sender_.handle_ack(now, from, ack->message_id);
+  } else if (type == wire::ControlType::kCredit) {
+    if (const auto credit = out_.parsed(wire::parse<wire::Credit>(body)))
+      sender_.handle_credit(now, from, *credit);
   } else if (const auto nack = out_.parsed(wire::parse<wire::MessageNack>(body))) {
     sender_.handle_nack(now, from, *nack);
   }
@@ -177,6 +180,11 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
   using wire::ControlType;
   if (!session.id) return;
   switch (type) {
+    case ControlType::kRecall:
+      if (const auto recall = out_.parsed(wire::parse<wire::Recall>(body)))
+        receiver_.handle_recall(*session.id, *recall);
+      return;
+    case ControlType::kCredit:
     case ControlType::kMessageAck:
     case ControlType::kMessageNack: return handle_ack(now, *session.id, type, body);
     case ControlType::kGoAway:

@@ -73,7 +73,10 @@ void MessageSender::handle_ack(Instant now, const Id& from, std::uint64_t id) {
   if (!record || record->kind == Kind::kRequest) return;
   if (record->is_call()) emit(AckCompleted{record->call, from, record->peer_text, {}});
   count_answer(now, *record);
+  if (!record->durable) return erase(*record);
+  const Flow flow{from, record->key()};
   erase(*record);
+  handle_credit_change(now, flow);
 }
 
 void MessageSender::handle_nack(Instant now, const Id& from, const wire::MessageNack& nack) {
@@ -98,6 +101,16 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
     case Code::kOverloaded: return handle_rejection(now, *record, overloaded_error(name));
     case Code::kStopping: return handle_stopping(now, *record);
     case Code::kStarted: record->was_delivered = true; return;
+    case Code::kInProgress: return handle_report(now, *record);
+    case Code::kReturned:
+      // Sending a job again at once, whenever the consumer likes, would let it waste our bandwidth.
+      if (!record->is_recalled) return handle_rejection(now, *record, overloaded_error(name));
+      record->was_delivered = false;
+      return reroute(*record);
+    case Code::kTimedOut:
+      record->was_delivered = true;
+      return fail(*record, {Errc::kTimeout,
+                            "the handler on " + name + " exceeded its longest running time", ""});
     case Code::kRejected:
       record->was_delivered = record->is_rejected = true;
       count_answer(now, *record);
@@ -147,6 +160,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 
 void MessageSender::handle_rejection(Instant now, Record& record, const Error& reason) {
   if (!record.is_call()) return fail(record, reason, Fate::kNotHandled);
+  if (record.durable && reason.code != Errc::kVersion) pause_consumer(now, record);
   record.rejection = reason;
   record.was_delivered = false;
   // Queueing as long again elsewhere would turn a definite failure into a timeout.
@@ -200,6 +214,9 @@ void MessageSender::handle_stopping(Instant now, Record& record) {
 void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Error& reason) {
   if (!session.id) return;
   if (const Session* current = find(*session.id); current && current != &session) return;
+  for (auto it = durable_flows_.lower_bound({*session.id, {}});
+       it != durable_flows_.end() && it->first.peer == *session.id; ++it)
+    it->second.credit.reset();
   if (session.has_streams()) {
     for (const std::uint64_t id : session.messages.channels->abandon_unacked()) {
       if (Record* unsent = find_sent(*session.id, id)) table_.set_state(*unsent, State::kQueued);
@@ -300,9 +317,13 @@ void MessageSender::handle_timeout(Instant now) {
     for (auto it = subscribers_.begin(); it != subscribers_.end();)
       it = check_subscriber(now, it->first, it->second) ? std::next(it) : subscribers_.erase(it);
     for (auto it = durable_flows_.begin(); it != durable_flows_.end();)
-      it = check_stall(now, it->first, it->second) ? std::next(it) : durable_flows_.erase(it);
-    if (table_.has_unrouted() || !subscribers_.empty() || !durable_flows_.empty()) check_later(now);
+      it =
+          check_durable_flow(now, it->first, it->second) ? std::next(it) : durable_flows_.erase(it);
+    if (!durable_flows_.empty()) recall_at_ = now;  // a consumer may have joined
+    const bool has_durable = !durable_flows_.empty() || !waiting_jobs_.empty();
+    if (table_.has_unrouted() || !subscribers_.empty() || has_durable) check_later(now);
   }
+  if (recall_at_ && *recall_at_ <= now) recall_jobs(now);
   while (const auto id = timers_.take_expired(now)) handle_timer(now, *table_.find(*id));
 }
 
@@ -341,21 +362,6 @@ void MessageSender::update_progress(Instant now, const Record& oldest,
     progress.last_progress = now;
   progress.oldest = oldest.id;
   progress.unacknowledged_bytes = unacknowledged;
-}
-
-// Fails the durable messages of a flow that has stopped moving. Returns false if it is empty.
-bool MessageSender::check_stall(Instant now, const Flow& flow, SubscriberProgress& progress) {
-  const auto* records = table_.find_flow(flow.peer, flow.key);
-  if (!records) return false;
-  const auto backlog = table_.of_flow(*records);
-  update_progress(now, *backlog.front(), progress);
-  for (Record* record : backlog) {
-    const Nanoseconds stalled = now - std::max(progress.last_progress, record->started_at);
-    if (!record->durable || stalled < record->stall_timeout) continue;
-    withdraw(*record);
-    time_out(now, *record);
-  }
-  return true;
 }
 
 Error MessageSender::timeout_error(const Record& record) const {
@@ -418,6 +424,10 @@ void MessageSender::report(const Outgoing& batch, const Error& reason, Fate fate
 
 void MessageSender::erase(Record& record) {
   should_resume_ |= record.state == State::kQueued;  // the next record may fit
+  if (record.durable) {
+    stop_waiting(record);
+    should_dispatch_ |= !waiting_jobs_.empty();  // its credit is free again
+  }
   timers_.stop(record.id);
   table_.erase(record);
 }

@@ -44,6 +44,7 @@ void RecordTable::link(const OutgoingRecord& record, State state) {
   PeerRecords& peer = peers_[record.peer];
   FlowRecords& flow = peer.flows[record.key()];
   if (record.kind == Outgoing::Kind::kReply) ++peer.replies;
+  if (record.durable) ++flow.durable;
   if (state == State::kSent) {
     flow.sent.insert(flow.sent.end(), record.id);
     return;
@@ -65,6 +66,7 @@ void RecordTable::unlink(const OutgoingRecord& record, State state) {
   const auto entry = peer.flows.find(record.key());
   FlowRecords& flow = entry->second;
   if (record.kind == Outgoing::Kind::kReply) --peer.replies;
+  if (record.durable) --flow.durable;
   if (state == State::kSent) {
     flow.sent.erase(record.id);
   } else {

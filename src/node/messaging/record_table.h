@@ -23,7 +23,7 @@ struct Outgoing {
   Instant deadline = {};  // of a call
   WhenUnserved unserved = WhenUnserved::kFail;
   wire::Durable durable = {};
-  Nanoseconds stall_timeout = {};  // a durable message fails after this time without progress
+  bool reports_acceptance = false;  // of a durable message, with DurableAccepted
   std::uint64_t reply_to = 0;
   // Of the latest attempt. If the caller sets it, the record skips name resolution and needs an
   // existing session.
@@ -64,6 +64,12 @@ struct OutgoingRecord : Outgoing {
   bool is_rejected = false;
   std::set<Id> rejected_by = {};        // since the last backoff
   std::optional<Error> rejection = {};  // the result if the call times out now
+
+  // For durable messages.
+  Instant routed_at = {};                   // or last recalled
+  std::optional<Instant> reported_at = {};  // by its consumer
+  std::uint32_t recalls = 0;
+  bool is_recalled = false;  // from its current consumer
 };
 
 class RecordTable {
@@ -72,6 +78,7 @@ class RecordTable {
   using State = OutgoingRecord::State;
   struct FlowRecords {
     Ids queued, sent;
+    std::uint32_t durable = 0;  // among both
   };
   struct PeerRecords {
     std::map<KcpStreamKey, FlowRecords> flows;  // none is empty

@@ -78,6 +78,11 @@ class Selector {
 
   // --- The health of a service
 
+  bool is_ejected(Instant now, const KcpStreamKey& service, const Member& member) const {
+    const auto it = services_.find(std::tie(member, service));
+    return it != services_.end() && now < it->second.ejected_until;
+  }
+
   // `all` are the service's members, after `to_member`. The last one is never ejected.
   // Deviation: one timeout is enough, since each costs a caller all of its time.
   void handle_failure(Instant now, const KcpStreamKey& service, const Member& member, Errc code,

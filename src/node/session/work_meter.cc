@@ -22,6 +22,8 @@ std::optional<WorkClass> work_class_of(wire::ControlType type) {
   switch (type) {
     case kMessageAck:
     case kMessageNack:
+    case kCredit:
+    case kRecall:
     case kKcpStreamReset:
     case kStreamReset: return std::nullopt;
     case kCancel:

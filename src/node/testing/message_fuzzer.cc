@@ -166,6 +166,8 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"RENEW", &MessageFuzzer::renew},
       {"MESSAGE_ACK", &MessageFuzzer::taken},
       {"MESSAGE_NACK", &MessageFuzzer::not_taken},
+      {"CREDIT", &MessageFuzzer::credit},
+      {"RECALL", &MessageFuzzer::recall},
       {"GOAWAY", &MessageFuzzer::go_away},
       {"CANCEL", &MessageFuzzer::cancel},
       {"KCP_STREAM_RESET", &MessageFuzzer::kcp_stream_reset},

@@ -328,9 +328,14 @@ class MessageFuzzer {
   void renew(Impostor& to) { to.send(wire::ControlType::kRenew, {}); }
   void taken(Impostor& to) { to.send(wire::MessageAck{message_id()}); }
   void not_taken(Impostor& to) {
-    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(8) + 1),
+    to.send(wire::MessageNack{message_id(), wire::MessageNack::Code(rng_.below(11) + 1),
                               static_cast<std::uint32_t>(rng_.below(3))});
   }
+  void credit(Impostor& to) {
+    const auto limit = static_cast<std::uint32_t>(rng_.below(wire::Credit::kLimitMax + 1));
+    to.send(wire::Credit{static_cast<std::uint32_t>(rng_.below(limit + 1)), limit, "chat"});
+  }
+  void recall(Impostor& to) { to.send(wire::Recall{message_id(), "chat"}); }
   void go_away(Impostor& to) { to.send(wire::GoAway{message_id()}); }
   void cancel(Impostor& to) { to.send(wire::Cancel{message_id()}); }
   void kcp_stream_reset(Impostor& to) {

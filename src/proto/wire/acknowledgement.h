@@ -4,10 +4,13 @@
 //   MESSAGE_NACK      0  message id u64le    8  code u8    9  handled u32le
 //   GOAWAY            0  last message id u64le
 //   CANCEL            0  message id u64le
+//   CREDIT            0  slots u32le         4  limit u32le    8  channel text8
+//   RECALL            0  message id u64le    8  channel text8
 //   KCP_STREAM_RESET  0  KCP stream u32le
 //   STREAM_RESET      0  stream u64le        8  opened by u8    9  code u8    10  bytes read u64le
 #pragma once
 #include "proto/wire/control_message.h"
+#include "proto/wire/kcp_stream.h"
 
 namespace ginnel::wire {
 
@@ -38,6 +41,10 @@ struct MessageNack {
     kAborted = 6,   // an application had the record, and its outcome is unknown
     kRejected = 7,  // by the handler, permanently
     kStarted = 8,   // the handler is starting; an interim response, which another one follows
+    // For durable messages, since wire version 5.
+    kInProgress = 9,  // it is waiting or running; another interim response
+    kReturned = 10,   // after a RECALL; no handler has had it
+    kTimedOut = 11,   // its handler has exceeded the longest running time
   };
 
   std::uint64_t message_id = 0;
@@ -46,7 +53,7 @@ struct MessageNack {
 
   static void layout(auto& codec, auto& x) {
     codec(x.message_id, x.code, x.handled);
-    codec.require(x.message_id != 0 && x.code >= Code::kNoSubscriber && x.code <= Code::kStarted);
+    codec.require(x.message_id != 0 && x.code >= Code::kNoSubscriber && x.code <= Code::kTimedOut);
   }
   friend bool operator==(const MessageNack&, const MessageNack&) = default;
 };
@@ -76,6 +83,38 @@ struct Cancel {
     codec.require(x.message_id != 0);
   }
   friend bool operator==(const Cancel&, const Cancel&) = default;
+};
+
+// How many unanswered durable messages the receiver may have at this consumer. Since version 5.
+struct Credit {
+  static constexpr ControlType kControlType = ControlType::kCredit;
+  static constexpr std::size_t kBytesMax = 9 + kChannelBytesMax;
+  static constexpr std::uint32_t kLimitMax = 1024;
+
+  std::uint32_t slots = 0;  // up to this many, a further one starts at once
+  std::uint32_t limit = 0;  // includes those that would wait
+  std::string channel;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.slots, x.limit, x.channel);
+    codec.require(x.slots <= x.limit && x.limit <= kLimitMax && is_valid_channel(x.channel));
+  }
+  friend bool operator==(const Credit&, const Credit&) = default;
+};
+
+// Asks for a durable message back, unless its handler has started. Since version 5.
+struct Recall {
+  static constexpr ControlType kControlType = ControlType::kRecall;
+  static constexpr std::size_t kBytesMax = 9 + kChannelBytesMax;
+
+  std::uint64_t message_id = 0;
+  std::string channel;
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.message_id, x.channel);
+    codec.require(x.message_id != 0 && is_valid_channel(x.channel));
+  }
+  friend bool operator==(const Recall&, const Recall&) = default;
 };
 
 // Aborts one of the sender's KCP streams. A partially received message is discarded.

@@ -36,6 +36,8 @@ enum class ControlType : std::uint8_t {
   kSightingsRequest = 0x2a,
   kSightings = 0x2b,
   kRecords = 0x1e,
+  kCredit = 0x3a,
+  kRecall = 0x3b,
 };
 
 inline constexpr std::size_t kControlHeaderBytes = 5;

@@ -147,6 +147,8 @@ TEST_F(Vectors, PortSearch) {
 TEST_F(Vectors, ControlMessages) {
   expect_message("MESSAGE_ACK", MessageAck{7});
   expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber, 2});
+  expect_message("CREDIT", Credit{2, 3, "jobs"});
+  expect_message("RECALL", Recall{8, "jobs"});
   expect_message("GOAWAY", GoAway{8});
   expect_message("CANCEL", Cancel{8});
   expect_message("KCP_STREAM_RESET", KcpStreamReset{7});

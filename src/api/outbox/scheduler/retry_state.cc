@@ -16,10 +16,12 @@ Nanoseconds redelivery_delay(std::uint32_t deliveries) {
 // --- Sending
 
 std::size_t RetryState::free_slots() const {
-  if (is_ordered_ && !in_flight_.empty()) return 0;
-  const std::size_t window =
-      in_flight_bytes_ < kWindowBytes ? static_cast<std::size_t>(window_) : window_min();
-  return window - std::min<std::size_t>(newest_sent_ - newest_finished_, window);
+  if (is_draining_) return 0;
+  // A destination keeps its minimum whatever the others use.
+  const std::size_t limit =
+      in_flight_bytes_ < share_.bytes ? std::max(share_.messages, window_min()) : window_min();
+  return std::min(window_ - std::min<std::size_t>(newest_sent_ - newest_accepted_, window_),
+                  limit - std::min(in_flight_.size(), limit));
 }
 
 // For new messages.
@@ -34,21 +36,23 @@ std::optional<Instant> RetryState::next_timeout() const {
   return std::max(ready_at_, retries_.begin()->first);
 }
 
-RetryState::Range RetryState::select_range(Instant now, std::size_t unused_budget) {
-  const std::size_t share = std::max((unused_budget + in_flight_.size()) / 2, window_min());
-  window_ = std::min(window_, static_cast<double>(share));
+RetryState::Range RetryState::select_range(Instant now, Budget unused) {
+  share_ = {(unused.messages + in_flight_.size()) / 2, (unused.bytes + in_flight_bytes_) / 2};
   is_retrying_ = !retries_.empty() && retries_.begin()->first <= now;
   if (is_retrying_) return {retries_.begin()->second - 1, retries_.begin()->second, 1};
-  return {cursor_, std::numeric_limits<Sequence>::max(), std::min(free_slots(), unused_capacity())};
+  return {cursor_, std::numeric_limits<Sequence>::max(), std::min(free_slots(), unused_capacity()),
+          share_.bytes - std::min(in_flight_bytes_, share_.bytes)};
 }
 
 void RetryState::handle_sent(Instant now, const Costs& sent) {
   ready_at_ = now;
   for (const auto& [sequence, cost] : sent) {
     in_flight_.emplace(sequence, InFlight{++newest_sent_, now, cost});
-    in_flight_numbers_.insert(newest_sent_);
     in_flight_bytes_ += cost;
   }
+  // The messages behind one that keeps failing would only come back.
+  if (awaited_ == 0 && !is_failing_ && newest_sent_ - newest_accepted_ >= window_)
+    awaited_ = newest_sent_;
   if (is_retrying_) {
     retries_.erase(retries_.begin());
   } else {
@@ -78,20 +82,35 @@ void RetryState::retry(Sequence sequence, Instant at) {
   }
 }
 
-void RetryState::handle_finished(Instant now, Sequence sequence) {
-  adapt_window(now, end_attempt(now, sequence, nullptr));
+// The consumers have room for all that was in flight before this attempt. Keeping twice as many
+// ready lets the node use further credit without waiting for the disk.
+void RetryState::handle_accepted(Sequence sequence) {
+  const auto attempt = in_flight_.find(sequence);
+  if (attempt == in_flight_.end() || attempt->second.number != awaited_) return;
+  const std::size_t later = std::min<std::size_t>(newest_sent_ - awaited_, in_flight_.size());
+  window_ = std::clamp(2 * (in_flight_.size() - later), window_, kBurstMessagesMax);
+  newest_accepted_ = std::max(newest_accepted_, std::exchange(awaited_, 0));
+}
+
+void RetryState::handle_finished(Sequence sequence) {
+  backoff_ = kBackoffMin;
+  is_failing_ = false;
+  if (end_attempt(sequence).number > recovery_point_ && retries_.empty()) last_error_.reset();
 }
 
 void RetryState::handle_failed(Instant now, Sequence sequence, const Error& error,
                                std::uint32_t deliveries) {
-  adapt_window(now, end_attempt(now, sequence, &error));
+  is_draining_ = is_failing_ = is_ordered_;
+  end_attempt(sequence);
+  backoff_ = kBackoffMin;
   last_error_ = error;
-  if (is_ordered_) start_recovery();  // the rest of the burst comes back undelivered
+  if (is_ordered_) start_recovery();  // the rest comes back undelivered
   retry(sequence, now + redelivery_delay(deliveries));
 }
 
 void RetryState::handle_undelivered(Instant now, Sequence sequence, const Error& error, Rng& rng) {
-  const InFlight attempt = end_attempt(now, sequence, &error);
+  is_draining_ = is_ordered_;
+  const InFlight attempt = end_attempt(sequence);
   retry(sequence, now);
   if (attempt.number <= recovery_point_) return;
   start_recovery();
@@ -101,37 +120,22 @@ void RetryState::handle_undelivered(Instant now, Sequence sequence, const Error&
   backoff_ = std::min(2 * backoff_, kBackoffMax);
 }
 
-RetryState::InFlight RetryState::end_attempt(Instant now, Sequence sequence, const Error* error) {
+RetryState::InFlight RetryState::end_attempt(Sequence sequence) {
   const InFlight attempt = in_flight_.extract(sequence).mapped();
-  newest_finished_ = std::max(newest_finished_, attempt.number);
+  newest_accepted_ = std::max(newest_accepted_, attempt.number);
   in_flight_bytes_ -= attempt.cost;
-  in_flight_numbers_.erase(attempt.number);
-  // The factor allows for the abandoned attempts that a slow handler still has to work through.
-  const Nanoseconds needed =
-      std::clamp(4 * (now - attempt.started), kStallTimeoutMin, kStallTimeoutMax);
-  if (error) {
-    stall_timeout_ = std::max(stall_timeout_, needed);
-  } else if (attempt.number > recovery_point_) {
-    stall_timeout_ = needed;
-    if (retries_.empty()) last_error_.reset();
+  if (attempt.number == awaited_) awaited_ = 0;
+  if (in_flight_.empty()) {
+    is_draining_ = false;
+    last_label_ = 0;
   }
   return attempt;
 }
 
-void RetryState::adapt_window(Instant now, const InFlight& attempt) {
-  backoff_ = kBackoffMin;
-  if (now - attempt.started > kAnswerTimeTarget) {
-    // Halves it in one round trip, during which every other answer still releases a message.
-    window_ = std::max(window_ - 0.5, static_cast<double>(window_min()));
-  } else if (has_unsent_ || !retries_.empty()) {
-    // Growing while an older attempt is unanswered would give a hung consumer more messages.
-    if (in_flight_numbers_.empty() || attempt.number < *in_flight_numbers_.begin()) ++window_;
-  }
-}
-
 void RetryState::start_recovery() {
   recovery_point_ = newest_sent_;
-  window_ = static_cast<double>(window_min());
+  window_ = window_min();
+  awaited_ = 0;
 }
 
 }  // namespace ginnel::outbox

@@ -1,9 +1,12 @@
 // Decides which messages one destination gets next, and when. New messages follow a cursor into the
 // storage, as far as the window allows, and a failed message is retried after a delay.
 //
-// An *ordered* destination gets one burst at a time, and a failure moves the cursor back. In an
-// unordered one, an attempt leaves the window once it or a later one has finished, so those that a
-// hung consumer holds cannot fill it.
+// The window limits the attempts that no consumer is known to have accepted. The attempt that fills
+// it asks the node for a notice of acceptance, which moves the window on. Consumers' credit thus
+// sets the number in flight, and the rest of a backlog stays on disk.
+//
+// In an *ordered* destination, each attempt refers to the one before it. A failure moves the cursor
+// back, and sending resumes once all attempts have ended.
 #pragma once
 #include "api/outbox/scheduler/storage.h"
 #include "base/rng.h"
@@ -12,22 +15,15 @@ namespace ginnel::outbox {
 
 // Also bounds the messages of a destination that are in flight or wait for a retry.
 inline constexpr std::size_t kBurstMessagesMax = 1024;
-// Lets the first unordered attempts reach a healthy consumer beside three hung ones.
+// Lets the first attempts reach several consumers at once.
 inline constexpr std::size_t kUnorderedWindowMin = 4;
-// With this much in flight, the window has its minimum size.
-inline constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
 // Tracking costs a packet per message, so further ones in flight are tracked only on a retry.
 inline constexpr std::size_t kTrackedMax = 16;
-// An answer that takes longer than this shrinks the window.
-inline constexpr Nanoseconds kAnswerTimeTarget = 5s;
 inline constexpr Nanoseconds kBackoffMin = 100ms;
 // While the destination is unreachable.
 inline constexpr Nanoseconds kBackoffMax = 5s;
 // Between the deliveries of a message whose handler fails.
 inline constexpr Nanoseconds kRedeliveryDelayMax = 30s;
-// The node detects a dead peer itself, so these only limit the wait for a hung handler.
-inline constexpr Nanoseconds kStallTimeoutMin = 1min;
-inline constexpr Nanoseconds kStallTimeoutMax = 1h;
 
 class RetryState {
  public:
@@ -36,20 +32,27 @@ class RetryState {
     Sequence after = 0;
     Sequence last = 0;
     std::size_t messages = 0;
+    std::size_t bytes = 0;  // the message that reaches this size is the last
+  };
+
+  struct Budget {
+    std::size_t messages = 0;
+    std::size_t bytes = 0;
   };
 
   explicit RetryState(bool is_ordered) : is_ordered_(is_ordered) {}
 
   // Call it once next_timeout() has passed, followed by handle_sent() or handle_range_empty().
-  // Takes half of the messages in `unused_budget`, which leaves some for the others if it stalls.
-  Range select_range(Instant now, std::size_t unused_budget);
+  // Takes half of what is `unused` of the budgets, which leaves some for the others if it stalls.
+  Range select_range(Instant now, Budget unused);
   void handle_sent(Instant now, const Costs& sent);
   void handle_range_empty(Instant now);
   void handle_added() { has_unsent_ = true; }
   void retry(Sequence sequence, Instant at);
+  void handle_accepted(Sequence sequence);
 
   // Each attempt ends with one of these. The message was acknowledged or is a dead letter:
-  void handle_finished(Instant now, Sequence sequence);
+  void handle_finished(Sequence sequence);
   // A handler has failed, in the last of `deliveries`:
   void handle_failed(Instant now, Sequence sequence, const Error& error, std::uint32_t deliveries);
   // No handler is known to have had the message:
@@ -62,8 +65,10 @@ class RetryState {
   bool should_track(Sequence sequence, std::size_t index) const {
     return in_flight_.size() + index < kTrackedMax || sequence <= newest_retried_;
   }
-  // A named peer has no alternative to a slow handler, so sending again would not help.
-  Nanoseconds stall_timeout() const { return is_ordered_ ? kStallTimeoutMax : stall_timeout_; }
+  // The latest attempt should report its acceptance.
+  bool awaits_acceptance_of_newest() const { return awaited_ == newest_sent_; }
+  // Returns the label of the attempt that the next one must follow, or 0.
+  std::uint64_t exchange_label(std::uint64_t label) { return std::exchange(last_label_, label); }
   const std::optional<Error>& last_error() const { return last_error_; }
 
  private:
@@ -76,8 +81,7 @@ class RetryState {
   std::size_t window_min() const { return is_ordered_ ? 1 : kUnorderedWindowMin; }
   std::size_t free_slots() const;
   std::size_t unused_capacity() const;
-  InFlight end_attempt(Instant now, Sequence sequence, const Error* error);
-  void adapt_window(Instant now, const InFlight& attempt);
+  InFlight end_attempt(Sequence sequence);
   void start_recovery();
 
   const bool is_ordered_;
@@ -88,15 +92,18 @@ class RetryState {
   Sequence newest_retried_ = 0;
   Instant ready_at_;
   Nanoseconds backoff_ = kBackoffMin;
-  Nanoseconds stall_timeout_ = kStallTimeoutMin;
   std::optional<Error> last_error_;
 
   std::map<Sequence, InFlight> in_flight_;
-  std::set<std::uint64_t> in_flight_numbers_;
   std::size_t in_flight_bytes_ = 0;
-  double window_ = static_cast<double>(window_min());
+  Budget share_{kBurstMessagesMax, SIZE_MAX};  // limits all that is in flight
+  std::size_t window_ = window_min();
   std::uint64_t newest_sent_ = 0;
-  std::uint64_t newest_finished_ = 0;
+  std::uint64_t newest_accepted_ = 0;  // or ended
+  std::uint64_t awaited_ = 0;          // the attempt that will report its acceptance, or 0
+  std::uint64_t last_label_ = 0;
+  bool is_draining_ = false;          // ordered, and those in flight follow a failure
+  bool is_failing_ = false;           // ordered, and nothing has finished since a handler failed
   std::uint64_t recovery_point_ = 0;  // the attempts up to this one share an earlier failure
 };
 

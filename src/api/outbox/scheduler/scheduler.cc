@@ -168,10 +168,14 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
     schedule(destination);
     return {};
   }
-  const std::size_t unused =
-      kInFlightMessagesBudget - std::min(in_flight_.size(), kInFlightMessagesBudget);
-  const RetryState::Range range = retry.select_range(now, unused);
-  const std::size_t bytes_max = std::min(in_flight_bytes_ + kBurstBytes, kInFlightBytesBudget);
+  const RetryState::Range range = retry.select_range(
+      now, {kInFlightMessagesBudget - std::min(in_flight_.size(), kInFlightMessagesBudget),
+            kInFlightBytesBudget - std::min(in_flight_bytes_, kInFlightBytesBudget)});
+  if (range.messages == 0) {  // its share has shrunk; a result schedules it again
+    schedule(destination);
+    return {};
+  }
+  const std::size_t bytes_max = in_flight_bytes_ + std::min(range.bytes, kBurstBytes);
   const Age time = options_.reports_expiry ? age(now) : Age::min();
 
   std::vector<Attempt> burst;
@@ -189,14 +193,18 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
     in_flight_bytes_ += entry.cost();
     sent.emplace(entry.sequence, entry.cost());
     const bool is_tracked = retry.should_track(entry.sequence, burst.size());
-    Attempt attempt{std::move(entry), timeout, retry.stall_timeout(), is_tracked};
-    if (retry.is_ordered() && !burst.empty()) attempt.after = burst.back().label = ++last_label_;
+    Attempt attempt{std::move(entry), timeout, is_tracked};
+    if (retry.is_ordered()) {
+      attempt.label = ++last_label_;
+      attempt.after = retry.exchange_label(attempt.label);
+    }
     burst.push_back(std::move(attempt));
     return burst.size() < range.messages && in_flight_bytes_ < bytes_max;
   });
 
   if (!burst.empty()) {
     retry.handle_sent(now, sent);
+    burst.back().reports_acceptance = retry.awaits_acceptance_of_newest();
   } else if (is_over_budget) {
     over_budget_.set(destination->first, now);
   } else {
@@ -204,6 +212,13 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
   }
   schedule(destination);
   return burst;
+}
+
+void Scheduler::handle_accepted(Sequence sequence) {
+  const auto attempt = in_flight_.find(sequence);
+  if (attempt == in_flight_.end()) return;
+  attempt->second.destination->second.handle_accepted(sequence);
+  schedule(attempt->second.destination);
 }
 
 void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResult& result) {
@@ -215,13 +230,13 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
   in_flight_bytes_ -= cost;
   if (!result.error) {
     settle(now, sequence, cost);
-    retry.handle_finished(now, sequence);
+    retry.handle_finished(sequence);
   } else if (!result.was_delivered && !result.is_rejected) {
     retry.handle_undelivered(now, sequence, *result.error, rng_);
   } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
     failed_[sequence] = {result.was_delivered ? deliveries : earlier_deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};
-    retry.handle_finished(now, sequence);
+    retry.handle_finished(sequence);
   } else {
     failed_[sequence] = {deliveries};
     retry.handle_failed(now, sequence, *result.error, deliveries);

@@ -35,11 +35,11 @@ struct Submission {
 struct Attempt {
   Entry entry;
   Nanoseconds timeout;  // the rest of its TTL
-  Nanoseconds stall_timeout;
   // See wire::Durable.
   bool is_tracked = false;
   std::uint64_t label = 0;
   std::uint64_t after = 0;
+  bool reports_acceptance = false;  // see Scheduler::handle_accepted()
 };
 struct AttemptResult {
   std::optional<Error> error = {};
@@ -66,6 +66,8 @@ class Scheduler {
   // Sequence numbers must increase, starting above Recovered::newest.
   std::vector<SendResult> commit(Instant now, Wall wall, std::vector<Submission> submissions);
   void handle_timeout(Instant now, Wall wall);
+  // A consumer has credit for an attempt that asked to report it. Its result follows.
+  void handle_accepted(Sequence sequence);
   // Each Attempt and each Expiry needs exactly one of these calls.
   void handle_result(Instant now, Sequence sequence, const AttemptResult& result);
   void handle_report(Instant now, Sequence sequence, bool was_handled);

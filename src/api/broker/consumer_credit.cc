@@ -1,0 +1,249 @@
+// The consumer's side of durable messages, here called jobs (docs/design/messaging.md, "Credit").
+//
+// 1. A job goes to a subscription with a free slot, or else waits in its program.
+// 2. Each producer is granted credit for the slots that it can use.
+// 3. A job that is held is reported to its producer, as long as its program answers probes.
+#include <algorithm>
+
+#include "api/broker/distributor.h"
+
+namespace ginnel::broker {
+namespace {
+
+using NackCode = wire::MessageNack::Code;
+
+// Changes of credit are collected for this time, plus the second for each flow that is examined.
+constexpr Nanoseconds kGrantInterval = 5ms;
+constexpr Nanoseconds kGrantIntervalPerFlow = 20us;
+// A program is frozen if it has not answered a probe after this many reporting intervals.
+constexpr std::uint32_t kUnansweredProbesMax = 4;
+// Nothing is prefetched for such jobs anyway, and the average recovers sooner from one of an hour.
+constexpr Nanoseconds kRunningTimeCounted = 30s;
+
+}  // namespace
+
+// --- Delivery
+
+bool Distributor::is_frozen(const Subscriber& subscriber) const {
+  return clients_.at(subscriber.client).unanswered_probes > kUnansweredProbesMax;
+}
+
+// Removes the frozen consumers, and the ejected ones unless there are no others.
+void Distributor::keep_usable(Instant now, const node::Flow& flow,
+                              std::vector<Subscriber*>& consumers) const {
+  std::erase_if(consumers, [&](const Subscriber* consumer) { return is_frozen(*consumer); });
+  const auto is_out = [&](const Subscriber* consumer) {
+    return selector_.is_ejected(now, flow.key, consumer->serial);
+  };
+  if (!std::ranges::all_of(consumers, is_out)) std::erase_if(consumers, is_out);
+}
+
+// Leaves the consumers that may get the job. Returns false if it must be refused.
+bool Distributor::narrow_for_job(Instant now, const node::IncomingRecord& job,
+                                 std::vector<Subscriber*>& consumers) const {
+  if (!job.is_to_any())
+    return std::ranges::none_of(consumers, [&](const auto* each) { return is_frozen(*each); });
+  keep_usable(now, job.flow, consumers);
+  const auto wait = [](const Subscriber* consumer) {
+    if (consumer->open_jobs < consumer->concurrency) return 0ns;
+    const auto ahead = static_cast<std::int64_t>(consumer->open_jobs - consumer->concurrency + 1);
+    return ahead * consumer->running_time.value_or(kRunningTimeCounted) / consumer->concurrency +
+           1ns;
+  };
+  if (consumers.empty()) return false;
+  const Nanoseconds shortest = wait(std::ranges::min(consumers, {}, wait));
+  std::erase_if(consumers, [&](const Subscriber* consumer) { return wait(consumer) > shortest; });
+  return true;
+}
+
+void Distributor::open_job(Instant now, Subscriber& consumer, const node::IncomingRecord& job,
+                           std::uint64_t delivery) {
+  ++consumer.open_jobs;
+  JobFlow& flow = job_flows_[job.flow];
+  flow.jobs.emplace(std::pair(job.id, delivery), consumer.client);
+  flow.is_to_any = job.is_to_any();
+  flow.is_grant_due = true;
+  flow.last_used = now;
+  if (!report_at_) report_at_ = now + node::kJobReportInterval;
+  grant_soon(now);
+}
+
+void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& delivery,
+                            const Settle& command) {
+  forget_job(now, client, command.delivery, delivery.open->record);
+  auto& subscribers = clients_.at(client).subscribers;
+  const auto it = subscribers.find(delivery.subscription);
+  if (it == subscribers.end() || it->second.open_jobs == 0) return;
+  Subscriber& consumer = it->second;
+  --consumer.open_jobs;
+  if (command.outcome < Settle::Outcome::kHandled) return;
+  const Nanoseconds time = std::clamp(command.running_time, 0ns, kRunningTimeCounted);
+  consumer.running_time = (3 * consumer.running_time.value_or(time) + time) / 4;
+}
+
+void Distributor::forget_job(Instant now, ClientId client, std::uint64_t delivery,
+                             const node::IncomingRecord& job) {
+  job_deadlines_.stop({client, delivery});
+  if (const auto flow = job_flows_.find(job.flow); flow != job_flows_.end()) {
+    flow->second.jobs.erase({job.id, delivery});
+    flow->second.last_used = now;
+  }
+  grant_soon(now);
+}
+
+// Gives the job back to its producer. Its slot stays occupied until the program settles it.
+void Distributor::abandon_job(Instant now, ClientId client, std::uint64_t delivery, NackCode code) {
+  const OpenDelivery& held = clients_.at(client).deliveries.at(delivery);
+  OpenRecord& open = *held.open;
+  forget_job(now, client, delivery, open.record);
+  if (!std::exchange(open.needs_ack, false)) return;
+  if (open.has_started) core_.receiver().announce(open.record);
+  core_.receiver().reject(open.record, code);
+  if (!open.has_started)
+    notify_(client, Recall{held.subscription, open.record.flow.peer, delivery});
+}
+
+void Distributor::begin(Instant now, ClientId client, std::uint64_t delivery) {
+  Client& state = clients_[client];
+  const auto it = state.deliveries.find(delivery);
+  if (it == state.deliveries.end() || !it->second.is_job() || !it->second.open->needs_ack) return;
+  OpenRecord& open = *it->second.open;
+  open.has_started = true;
+  if (std::exchange(open.record.durable.is_tracked, false)) core_.receiver().announce(open.record);
+  const Nanoseconds limit = std::exchange(it->second.max_running_time, 0ns);
+  if (limit == 0ns) return;
+  job_deadlines_.set({client, delivery}, now + limit);
+  set_job_alarm();
+}
+
+// The program responds with a Settle if the job is still waiting, and otherwise with a Begin.
+void Distributor::recall(const node::JobRecalled& request) {
+  const auto flow =
+      job_flows_.find({request.from, {node::KcpStreamKind::kMessages, request.channel}});
+  if (flow == job_flows_.end()) return;
+  const auto job = flow->second.jobs.lower_bound({request.id, 0});
+  if (job == flow->second.jobs.end() || job->first.first != request.id) return;
+  const OpenDelivery& held = clients_.at(job->second).deliveries.at(job->first.second);
+  OpenRecord& open = *held.open;
+  if (!open.record.is_to_any() || std::exchange(open.is_recalled, true)) return;
+  open.record.durable.is_tracked = true;
+  notify_(job->second, Recall{held.subscription, request.from, job->first.second});
+}
+
+// --- Credit
+
+void Distributor::grant_soon(Instant now) {
+  if (grant_at_ || job_flows_.empty()) return;
+  grant_at_ =
+      std::max(now, granted_at_ + kGrantInterval + std::ssize(job_flows_) * kGrantIntervalPerFlow);
+  set_job_alarm();
+}
+
+// `producers` is the number of nodes that have jobs here on this channel, including this one.
+node::JobCredit Distributor::credit_of(Instant now, const node::Flow& flow, const JobFlow& state,
+                                       std::size_t producers) const {
+  auto consumers = subscribers_of(flow.key).consumers;
+  keep_usable(now, flow, consumers);
+  if (consumers.empty()) return {};
+  const Nanoseconds horizon = node::prefetch_time(core_.receiver().rtt(flow.peer));
+  const auto prefetch_of = [&](const Subscriber* consumer) -> std::size_t {
+    if (!consumer->running_time) return 0;
+    // Rounds up from an eighth, since a slot would otherwise be idle for that part of its time.
+    const Nanoseconds time = std::max<Nanoseconds>(*consumer->running_time, 1us);
+    return static_cast<std::size_t>((consumer->concurrency * horizon + time * 7 / 8) / time);
+  };
+  const auto capped = [](std::size_t count) {
+    return static_cast<std::uint32_t>(std::min<std::size_t>(count, wire::Credit::kLimitMax));
+  };
+  if (!state.is_to_any) {  // each consumer gets each message
+    std::size_t limit = SIZE_MAX;
+    for (const Subscriber* consumer : consumers)
+      limit = std::min(limit, consumer->concurrency + prefetch_of(consumer));
+    return {0, capped(limit + 1)};
+  }
+  std::size_t total = 0, open = 0, free = 0, prefetch = 0;
+  for (const Subscriber* consumer : consumers) {
+    total += consumer->concurrency;
+    open += consumer->open_jobs;
+    free +=
+        consumer->concurrency - std::min<std::size_t>(consumer->open_jobs, consumer->concurrency);
+    prefetch += prefetch_of(consumer);
+  }
+  const std::size_t own = state.jobs.size();
+  const std::size_t slots = free > 0 ? own + free : total + own - std::min(open, total + own);
+  // A producer may queue its share behind the jobs of others, or one that has occupied all slots
+  // would refill each of them forever. The program serves its producers in turn.
+  const auto share = [&](std::size_t count) { return (count + producers - 1) / producers; };
+  return {capped(slots), capped(std::max(slots, share(total)) + share(prefetch))};
+}
+
+void Distributor::grant_credit(Instant now) {
+  grant_at_.reset();
+  granted_at_ = now;
+  std::map<std::string_view, std::size_t> producers;
+  for (const auto& [flow, state] : job_flows_) producers[flow.key.channel] += !state.jobs.empty();
+  std::vector<node::Flow> finished;
+  for (auto& [flow, state] : job_flows_) {
+    const bool is_idle = state.jobs.empty();
+    const auto credit = credit_of(now, flow, state, producers.at(flow.key.channel) + is_idle);
+    // An idle producer only needs to learn that a slot has become free. If it overestimates the
+    // credit, its next job corrects that.
+    const bool has_changed = is_idle ? credit.slots > state.granted.slots : credit != state.granted;
+    if (std::exchange(state.is_grant_due, false) || has_changed) {
+      core_.receiver().grant(flow, credit);
+      state.granted = credit;
+    }
+    const bool awaits_slot = state.is_to_any && state.granted.slots == 0 &&
+                             now < state.last_used + 2 * node::kCreditLifetime;
+    if (is_idle && !awaits_slot) finished.push_back(flow);
+  }
+  for (const node::Flow& flow : finished) job_flows_.erase(flow);
+}
+
+// --- Reports and timeouts
+
+void Distributor::handle_alive(Instant now, ClientId client) {
+  if (std::exchange(clients_[client].unanswered_probes, 0) > kUnansweredProbesMax) grant_soon(now);
+}
+
+// Counts intervals rather than time, so that a suspended host does not take its programs for
+// frozen.
+void Distributor::report_jobs(Instant now) {
+  std::set<ClientId> holders;
+  for (const auto& [flow, state] : job_flows_) {
+    for (const auto& [job, client] : state.jobs) holders.insert(client);
+  }
+  for (const ClientId id : holders) {
+    if (clients_.at(id).unanswered_probes++ == 0) notify_(id, Probe{});
+  }
+  for (auto& [flow, state] : job_flows_) {
+    state.is_grant_due |= !state.jobs.empty();
+    for (const auto& [job, id] : std::map(state.jobs)) {
+      const Client& client = clients_.at(id);
+      const OpenRecord& open = *client.deliveries.at(job.second).open;
+      if (client.unanswered_probes > kUnansweredProbesMax) {
+        abandon_job(now, id, job.second, NackCode::kAborted);
+      } else if (open.needs_ack) {
+        core_.receiver().report_in_progress(open.record);
+      }
+    }
+  }
+  grant_credit(now);
+  report_at_.reset();
+  if (!job_flows_.empty()) report_at_ = now + node::kJobReportInterval;
+}
+
+void Distributor::handle_job_alarm(Instant now) {
+  while (const auto job = job_deadlines_.take_expired(now))
+    abandon_job(now, job->first, job->second, NackCode::kTimedOut);
+  if (report_at_ && *report_at_ <= now) report_jobs(now);
+  if (grant_at_ && *grant_at_ <= now) grant_credit(now);
+  if (job_flows_.empty()) report_at_.reset();
+  set_job_alarm();
+}
+
+void Distributor::set_job_alarm() {
+  core_.receiver().set_alarm(earlier(earlier(grant_at_, report_at_), job_deadlines_.next()));
+}
+
+}  // namespace ginnel::broker

@@ -1,0 +1,244 @@
+// The producer's side of durable messages (docs/design/messaging.md, "Credit").
+//
+// 1. A *job*, which is a durable message to `@any`, waits here until a consumer has credit.
+// 2. A job that has not started is recalled when a consumer has a free slot.
+// 3. A durable message fails when its consumer stops reporting on it.
+#include "node/messaging/message_sender.h"
+#include "proto/wire/signing.h"
+
+namespace ginnel::node {
+namespace {
+
+// Compatibility with 0.3: such a consumer grants no credit, so it gets a fixed window.
+constexpr std::uint32_t kFixedJobWindow = 16;
+// A consumer reports on each durable message every kJobReportInterval.
+constexpr Nanoseconds kJobReportTimeout = 1min;
+// For a named peer, where sending again rarely helps, and for a consumer that sends no reports.
+constexpr Nanoseconds kJobStallTimeout = 1h;
+// A consumer that has rejected a job gets no more for this time, unless it grants credit.
+constexpr Nanoseconds kRejectionPause = 1s;
+// A prefetched job starts within prefetch_time(), so it is not recalled before this much more has
+// passed. The delay doubles with each recall, because the free slot may not start it either.
+constexpr Nanoseconds kRecallDelay = 100ms;
+constexpr std::uint32_t kRecallDoublingsMax = 6;
+
+// Removes the elements that do not satisfy `predicate`, unless that would be all of them.
+void prefer(auto& items, const auto& predicate) {
+  if (std::ranges::any_of(items, predicate)) std::erase_if(items, std::not_fn(predicate));
+}
+
+}  // namespace
+
+// --- Credit
+
+bool MessageSender::grants_credit(const Id& peer) const {
+  // Compatibility with 0.3.
+  const Session* session = find(peer);
+  return !session || !session->is_ready() || session->hello.negotiated().is_current();
+}
+
+// Returns what is left of the consumer's credit. One that has not granted any yet gets one job,
+// which makes it do so.
+JobCredit MessageSender::unused_credit(const Flow& flow) {
+  JobCredit credit{1, 1};
+  if (!grants_credit(flow.peer)) credit.limit = kFixedJobWindow;
+  if (const auto it = durable_flows_.find(flow); it != durable_flows_.end())
+    credit = it->second.credit.value_or(credit);
+  const auto* records = table_.find_flow(flow.peer, flow.key);
+  const std::uint32_t used = records ? records->durable : 0;
+  return {credit.slots - std::min(used, credit.slots), credit.limit - std::min(used, credit.limit)};
+}
+
+void MessageSender::handle_credit(Instant now, const Id& from, const wire::Credit& credit) {
+  const auto it = durable_flows_.find({from, {KcpStreamKind::kMessages, credit.channel}});
+  if (it == durable_flows_.end()) return;
+  it->second.credit = JobCredit{credit.slots, credit.limit};
+  it->second.forget_at.reset();
+  handle_credit_change(now, it->first);
+}
+
+void MessageSender::handle_credit_change(Instant now, const Flow& flow) {
+  should_dispatch_ |= !waiting_jobs_.empty();
+  recall_at_ = recall_at_.value_or(now + kRecallDelay);
+  const auto it = durable_flows_.find(flow);
+  if (it == durable_flows_.end() || it->second.unaccepted.empty()) return;
+  if (unused_credit(flow).limit == 0) return;
+  for (const std::uint64_t id : std::exchange(it->second.unaccepted, {})) {
+    if (const Record* record = table_.find(id)) emit(DurableAccepted{record->call});
+  }
+}
+
+void MessageSender::pause_consumer(Instant now, const Record& record) {
+  const auto it = durable_flows_.find({record.peer, record.key()});
+  if (it == durable_flows_.end()) return;
+  it->second.credit = JobCredit{};
+  it->second.forget_at = now + kRejectionPause;
+}
+
+// --- Dispatching
+
+// A consumer that is dead, or that fails each job at once, always has a free slot. It is better to
+// wait for a healthy one.
+void MessageSender::prefer_healthy(Instant now, const Record& job, Consumers& consumers) const {
+  prefer(consumers, [&](const ChannelDirectory::Listener& node) {
+    const Session* session = find(node.id);
+    const bool is_ready = node.id == self_.id || (session && session->is_ready());
+    if (job.needs_ready_peer && !is_ready) return false;
+    if (node.is_suspect || subscriptions_.assess(now, node).liveness != Liveness::kAlive)
+      return false;
+    return !subscriptions_.selector().is_ejected(now, job.key(), node.id);
+  });
+}
+
+// Leaves the consumers that may get the job. If there is none, makes it wait and returns false.
+bool MessageSender::apply_credit(Instant now, Record& job, Consumers& consumers) {
+  prefer_healthy(now, job, consumers);
+  const KcpStreamKey key = job.key();
+  std::erase_if(consumers, [&](const auto& node) { return !unused_credit({node.id, key}).limit; });
+  prefer(consumers, [&](const auto& node) { return unused_credit({node.id, key}).slots > 0; });
+  if (consumers.empty()) wait_for_credit(now, job);
+  return !consumers.empty();
+}
+
+bool MessageSender::has_older_waiting_job(const Record& job) const {
+  const auto it = waiting_jobs_.find({job.peer_text, job.channel});
+  return it != waiting_jobs_.end() && *it->second.begin() < job.id;
+}
+
+void MessageSender::wait_for_credit(Instant now, Record& job) {
+  table_.set_state(job, State::kDetached);
+  job.rejected_by.clear();
+  waiting_jobs_[{job.peer_text, job.channel}].insert(job.id);
+  timers_.set(job.id, job.deadline);
+  check_later(now);
+}
+
+void MessageSender::stop_waiting(const Record& job) {
+  const auto it = waiting_jobs_.find({job.peer_text, job.channel});
+  if (it == waiting_jobs_.end()) return;
+  it->second.erase(job.id);
+  if (it->second.empty()) waiting_jobs_.erase(it);
+}
+
+void MessageSender::dispatch_jobs(Instant now) {
+  should_dispatch_ = false;
+  std::vector<JobQueueKey> keys;
+  for (const auto& [key, ids] : waiting_jobs_) keys.push_back(key);
+  for (const JobQueueKey& key : keys) {
+    for (std::uint64_t previous = 0; waiting_jobs_.contains(key);) {
+      const std::uint64_t id = *waiting_jobs_.at(key).begin();
+      if (std::exchange(previous, id) == id) break;  // it found no credit
+      Record& job = *table_.find(id);
+      stop_waiting(job);
+      route(now, job);
+    }
+  }
+}
+
+// The record is about to be added to its flow.
+void MessageSender::track_durable(Instant now, Record& record) {
+  const Flow flow{record.peer, record.key()};
+  DurableFlow& state = durable_flows_.try_emplace(flow, DurableFlow{{now}}).first->second;
+  state.forget_at.reset();
+  record.routed_at = now;
+  record.reported_at.reset();
+  record.is_recalled = false;
+  check_later(now);
+  if (record.is_to_any()) recall_at_ = recall_at_.value_or(now + kRecallDelay);
+  if (!std::exchange(record.reports_acceptance, false)) return;
+  // A named peer's messages are sent regardless of its credit, which only paces their outbox.
+  const bool is_known = state.credit || !grants_credit(flow.peer);
+  if (record.is_to_any() || (is_known && unused_credit(flow).limit > 0)) {
+    emit(DurableAccepted{record.call});
+  } else {
+    std::erase_if(state.unaccepted, [this](std::uint64_t id) { return !table_.find(id); });
+    state.unaccepted.push_back(record.id);
+  }
+}
+
+// --- Recalling
+
+// Returns the unused credit of the consumers that have a free slot.
+std::size_t MessageSender::idle_capacity(Instant now, const Record& job) {
+  Consumers consumers = subscriptions_.candidates(now, job.peer_text, job.key());
+  std::erase_if(consumers, [](const auto& node) { return node.has_clock_conflict; });
+  prefer_healthy(now, job, consumers);
+  std::size_t capacity = 0;
+  for (const ChannelDirectory::Listener& node : consumers) {
+    const JobCredit unused = unused_credit({node.id, job.key()});
+    if (unused.slots == 0) continue;
+    const Session* session = node.id == self_.id ? nullptr : opener_->ensure_session(now, node.id);
+    if (node.id == self_.id || (session && session->is_ready())) capacity += unused.limit;
+  }
+  return capacity;
+}
+
+// Takes the newest jobs first, which are the least likely to have started.
+void MessageSender::recall_jobs(Instant now) {
+  recall_at_.reset();
+  std::map<JobQueueKey, std::size_t> capacities;
+  for (auto it = table_.all().rbegin(); it != table_.all().rend(); ++it) {
+    const auto& [id, job] = *it;
+    if (!job.durable || !job.is_to_any() || job.state != State::kSent) continue;
+    if (job.was_delivered || !grants_credit(job.peer)) continue;
+    const auto [capacity, is_new] = capacities.try_emplace({job.peer_text, job.channel});
+    if (is_new) capacity->second = idle_capacity(now, job);
+    if (capacity->second > 0 && recall(now, *table_.find(id))) --capacity->second;
+  }
+}
+
+// Returns true if the job is on its way back.
+bool MessageSender::recall(Instant now, Record& job) {
+  const Nanoseconds delay = prefetch_time(receiver_.rtt(job.peer)) +
+                            kRecallDelay * (1 << std::min(job.recalls, kRecallDoublingsMax));
+  if (now < job.routed_at + delay) {
+    recall_at_ = now + kRecallDelay;
+    return job.is_recalled;
+  }
+  // If the job is still in transit, the consumer ignores this, and it is repeated. A consumer that
+  // never responds must not keep the free slot from the jobs that wait elsewhere.
+  const bool is_repeated = std::exchange(job.is_recalled, true);
+  job.routed_at = now;
+  ++job.recalls;
+  const wire::Recall message{job.id, job.channel};
+  if (job.peer == self_.id) {
+    receiver_.handle_recall(self_.id, message);
+  } else if (Session* session = find(job.peer)) {
+    sessions_.send_control(*session, message.kControlType, wire::to_bytes(message));
+  }
+  return !is_repeated;
+}
+
+// --- Reports
+
+void MessageSender::handle_report(Instant now, Record& record) {
+  record.reported_at = now;
+  // Later messages may be waiting in the KCP stream behind this one.
+  if (const auto it = durable_flows_.find({record.peer, record.key()}); it != durable_flows_.end())
+    it->second.progress.last_progress = now;
+}
+
+// Fails the durable messages that are neither moving nor reported. Returns false once the flow can
+// be forgotten.
+bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlow& state) {
+  const bool is_stale = state.forget_at && *state.forget_at <= now;
+  if (is_stale) state.credit.reset();
+  const auto* records = table_.find_flow(flow.peer, flow.key);
+  if (!records || records->durable == 0) {
+    state.forget_at = state.forget_at.value_or(now + kCreditLifetime);
+    return !is_stale;
+  }
+  const auto backlog = table_.of_flow(*records);
+  update_progress(now, *backlog.front(), state.progress);
+  for (Record* record : backlog) {
+    const bool expects_reports = record->is_to_any() && grants_credit(flow.peer);
+    const Instant since = record->reported_at.value_or(state.progress.last_progress);
+    if (!record->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
+      continue;
+    withdraw(*record);
+    time_out(now, *record);
+  }
+  return true;
+}
+
+}  // namespace ginnel::node
