@@ -378,8 +378,8 @@ GINNEL_EXPORT int ginnel_send(ginnel_node* node, const char* peer, const char* c
                               const void* data, size_t size, const ginnel_send_options* options,
                               ginnel_error* error);
 /** Like ginnel_send, to all current subscribers. ginnel_on_undelivered and ginnel_flush report
- * GINNEL_E_NO_SUBSCRIBER if there are none, and GINNEL_E_HUB_UNREACHABLE if the node cannot learn
- * them within network.retain. */
+ * GINNEL_E_NO_SUBSCRIBER if there are none, GINNEL_E_DENIED if the access rules exclude all of
+ * them, and GINNEL_E_HUB_UNREACHABLE if the node cannot learn them within network.retain. */
 GINNEL_EXPORT int ginnel_publish(ginnel_node* node, const char* channel, const void* data,
                                  size_t size, const ginnel_send_options* options,
                                  ginnel_error* error);

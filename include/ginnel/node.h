@@ -272,8 +272,8 @@ class GINNEL_EXPORT Node {
 
   /// Like send(), to each subscriber. The slowest one sets the rate. The message is not
   /// retained for later subscribers. If there are none, on_undelivered() and flush() report
-  /// kNoSubscriber. While the node cannot know them, the message waits for up to network.retain
-  /// and is then reported with kHubUnreachable.
+  /// kNoSubscriber, or kDenied if the access rules exclude all of them. While the node cannot know
+  /// them, the message waits for up to network.retain and is then reported with kHubUnreachable.
   ///
   /// A subscriber that has a backlog and makes no progress (1 MiB for 3 s, or 32 KiB for 30 s)
   /// is skipped until it catches up, and its messages

@@ -98,6 +98,7 @@ enum class Remedy : std::uint16_t {
   kHandleRequests,   ///< Argument: channel.
   kSendAcknowledged,
   kUseSystemPing,
+  kAllowCaller,
 
   // Access rules.
   kShowPolicy = 400,
@@ -112,6 +113,7 @@ enum class Remedy : std::uint16_t {
   kApproveName,  ///< Arguments: Id, name.
   kApproveNameOrRevoke,
   kBindEphemeralName,  ///< Argument: name.
+  kAllowService,       ///< Argument: the service, such as "channel/jobs" or "tcp/80".
 
   // Tokens and nodes.
   kCheckInviteOptions = 500,

@@ -270,8 +270,8 @@ class Node(NodeHandle):
     def publish(self, channel: str, data: Data, timeout: float | None = 0, *, headers: Headers | None = None) -> None:
         """Like `send()`, to each subscriber.
 
-        `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, and `Code.HUB_UNREACHABLE`
-        if the node cannot learn them within `network.retain`.
+        `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, `Code.DENIED` if the access
+        rules exclude all of them, and `Code.HUB_UNREACHABLE` if the node cannot learn them within `network.retain`.
         """
         raw = data if type(data) is bytes else to_bytes(data)
         if headers or "\0" in channel or lib.ginnel_publish(self._handle, channel.encode(), raw, len(raw), None, None):

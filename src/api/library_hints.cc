@@ -125,6 +125,7 @@ std::string_view library_wording(Remedy remedy) {
     case kHandleRequests: return "call on_request() on that node";
     case kSendAcknowledged: return "use send_acked()";
     case kUseSystemPing: return "send IP traffic to the address that diagnostics().peers() shows";
+    case kAllowCaller: return "ask the peer's operator to allow this node";
 
     case kShowPolicy: return "admin().policy() returns the access rules";
     case kShowPeerPolicy: return "check the access rules on the peer";
@@ -142,6 +143,8 @@ std::string_view library_wording(Remedy remedy) {
     case kApproveNameOrRevoke:
       return "approve the node's name with admin().rename(), or revoke the node";
     case kBindEphemeralName: return "use admin().invite() with `ephemeral` and `name` set";
+    case kAllowService:
+      return "add a rule that allows {0} from this node; admin().policy() returns the access rules";
 
     case kCheckInviteOptions: return "check the terms given to admin().invite()";
     case kInviteEphemeral: return "call admin().invite() with `ephemeral` set";

@@ -91,6 +91,7 @@ std::string_view remedy_name(Remedy remedy) {
     case kHandleRequests: return "handle_requests";
     case kSendAcknowledged: return "send_acknowledged";
     case kUseSystemPing: return "use_system_ping";
+    case kAllowCaller: return "allow_caller";
 
     case kShowPolicy: return "show_policy";
     case kShowPeerPolicy: return "show_peer_policy";
@@ -104,6 +105,7 @@ std::string_view remedy_name(Remedy remedy) {
     case kApproveName: return "approve_name";
     case kApproveNameOrRevoke: return "approve_name_or_revoke";
     case kBindEphemeralName: return "bind_ephemeral_name";
+    case kAllowService: return "allow_service";
 
     case kCheckInviteOptions: return "check_invite_options";
     case kInviteEphemeral: return "invite_ephemeral";

@@ -40,6 +40,7 @@ constexpr std::array kTopics = {
           "Errors are printed to stderr as two lines: the cause with an error code, and\n"
           "a suggested next step. With --json, they are printed as one document:\n\n"
           "  {\"v\":1,\"error\":{\"code\",\"text\",\"hint\",\"exit\"}}\n\n"
+          "It may also have \"remedy\" and \"remedy_arguments\", which identify the hint.\n"
           "`ginnel help E_CODE` explains each code.\n"},
     Topic{"directories",
           "Directories\n\n"

@@ -407,11 +407,17 @@ def test_errors_suggest_no_commands(api, opener, sender, shared_hub, workdir):
             "USAGE": lambda: node.send("@any", "x", ""),
             "NO_SUBSCRIBER": lambda: (node.publish("unheard", ""), node.flush(TIMEOUT)),
         }
+        remedies = {}
         for code, call in calls.items():
             with pytest.raises(api.GinnelError) as caught:
                 call()
             error = caught.value
             assert error.code.name == code and not COMMAND.search(f"{error.text} {error.hint}"), error
+            assert error.hint or not error.remedy, "every remedy is put into words"
+            remedies[code] = (error.remedy, error.remedy_arguments)
+        assert remedies["NOT_RUNNING"] == ("start_daemon", ())
+        assert remedies["NOT_SERVED"] == ("handle_requests", ("unserved",))  # through the broker
+        assert remedies["DENIED"][0] == "use_admin_node"  # through the local API, if attached
 
 
 def test_errors_of_a_revoked_node_name_the_revocation(api, opener, shared_hub):

@@ -6,6 +6,7 @@
 #include "runtime/admin/calls.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
+#include "runtime/doc/command_hints.h"
 #include "runtime/local_api/error_document.h"
 #include "runtime/local_api/json_util.h"
 #include "runtime/status/peers.h"
@@ -204,7 +205,7 @@ WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& comp
   if (reply.is_object()) {
     const std::string_view text = as_string_view(*completed.reply);
     if (const auto error = local_api::parse_error_document(text))
-      return Fail(Error{error->code, printable(error->text), printable(error->hint)});
+      return Fail(Error{error->code, printable(error->text), printable(doc::command_hint(*error))});
     const auto settings = doc::decode<doc::WgExport>(text);
     if (settings && !settings->node.endpoint.empty()) return *settings;
   }

@@ -1,5 +1,7 @@
 // Whole nodes in a network that is larger than their Config::watch_limit.
 #include "base/testing/sweep.h"
+
+#include <ginnel/remedy.h>
 #include "dataplane/testing/packets.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
@@ -197,6 +199,73 @@ TEST_F(OnDemand, NodeWithManyChannelsWatchesEverythingAndEvictsNobody) {
   }
   EXPECT_TRUE(alice->node->directory_client().is_complete());
   EXPECT_TRUE(delivers(alice, std::string(kAnyAlias), bob));
+}
+
+// Alice may reach only Bob, and has never seen Carol.
+class DeniedChannel : public OnDemand {
+ protected:
+  void SetUp() override {
+    OnDemand::SetUp();
+    bob_ = add("bob");
+    carol_ = add("carol");
+    alice_ = add("alice");
+    ASSERT_TRUE(hub_->node->admin().apply_policy(
+        wire_.now(), {.rules = {acl::testing::rule("alice", "bob", "*")}}, 0s));
+    carol_->node->receiver().subscribe("jobs");
+    carol_->node->receiver().subscribe("jobs", KcpStreamKind::kRequests);
+    carol_->node->streams().subscribe("jobs");
+    run_for(2s);
+    ASSERT_FALSE(knows(alice_, carol_));
+  }
+  // Returns the errors of a published message, and of each kind of call to `target`.
+  std::vector<Error> errors_of(const std::string& target, const std::string& channel) {
+    alice_->events.clear();
+    alice_->acks.clear();
+    const auto batch = std::make_shared<ByteVector>();
+    wire::append_message(*batch, bytes_of("x"));
+    auto& messages = alice_->node->messages();
+    if (target == "@any")
+      messages.submit(wire_.now(), {Outgoing::Kind::kPublished, 0, "", channel, batch});
+    messages.send_acked(wire_.now(), ++epoch_, target, channel, bytes_of("x"), 1min);
+    messages.request(wire_.now(), ++epoch_, target, channel, bytes_of("x"), 1min);
+    alice_->node->streams().open(wire_.now(), ++epoch_, target, channel, 1min);
+    run_for(30s);
+    std::vector<Error> out;
+    for (const AckCompleted& ack : alice_->acks) out.push_back(ack.error.value());
+    for (const Event& event : alice_->events) {
+      if (const auto* lost = std::get_if<Undelivered>(&event)) out.push_back(lost->error);
+      if (const auto* call = std::get_if<RequestCompleted>(&event))
+        out.push_back(call->reply.error());
+      if (const auto* open = std::get_if<StreamOpened>(&event)) out.push_back(open->stream.error());
+    }
+    EXPECT_EQ(out.size(), target == "@any" ? 4u : 3u);
+    return out;
+  }
+
+  Host alice_, bob_, carol_;
+};
+
+TEST_F(DeniedChannel, EveryKindOfCallReportsTheDenialWithoutNamingTheSubscriber) {
+  for (const Error& error : errors_of("@any", "jobs")) {
+    EXPECT_EQ(error.code, Errc::kDenied) << error.text;
+    EXPECT_EQ(error.remedy, Remedy::kAllowService);
+    EXPECT_EQ(error.remedy_arguments, std::vector<std::string>{"channel/jobs"});
+    EXPECT_EQ(error.text.find("carol"), std::string::npos) << error.text;
+  }
+}
+
+TEST_F(DeniedChannel, MissingSubscriberIsNotADenial) {
+  for (const Error& error : errors_of("@any", "other")) EXPECT_NE(error.code, Errc::kDenied);
+  for (const Error& error : errors_of("@any:role=web", "jobs"))
+    EXPECT_NE(error.code, Errc::kDenied);
+}
+
+TEST_F(DeniedChannel, CallStillWaitsForAnAllowedSubscriber) {
+  alice_->node->messages().send_acked(wire_.now(), ++epoch_, "@any", "jobs", bytes_of("x"), 1min);
+  run_for(1s);
+  bob_->node->receiver().subscribe("jobs");
+  EXPECT_TRUE(wire_.run(5s, [&] { return !bob_->messages.empty(); }));
+  EXPECT_TRUE(carol_->messages.empty());
 }
 
 TEST_F(OnDemand, WatchesWhatThePolicyLetsItReach) {

@@ -3,6 +3,8 @@
 // 3. transmit() passes it to the flow's KCP stream.
 #include "node/messaging/message_sender.h"
 
+#include <ginnel/remedy.h>
+
 #include "proto/kcp/clock.h"
 #include "proto/wire/datagram.h"
 
@@ -176,9 +178,13 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     return node.has_clock_conflict || record.rejected_by.contains(node.id);
   });
   if (candidates.empty()) {
-    if (!record.rejection)
+    // While the call waits, the listeners and the rules may change, so judge them each time.
+    if (auto denial = subscriptions_.denial(record.peer_text, key)) {
+      record.rejection = std::move(denial);
+    } else if (!record.rejection || record.rejection->remedy == Remedy::kAllowService) {
       record.rejection =
           no_listener_error("any reachable node" + with_tag_of(record.peer_text), key);
+    }
     back_off(now, record);
     return true;
   }

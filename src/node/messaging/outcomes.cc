@@ -174,8 +174,10 @@ void MessageSender::handle_rejection(Instant now, Record& record, const Error& r
 // Retries a call that found no listener, or fails it with its last rejection.
 void MessageSender::back_off(Instant now, Record& record) {
   const Errc code = record.rejection->code;
-  const bool is_final = code == Errc::kDenied || code == Errc::kRefused ||
-                        (code == Errc::kVersion && !record.is_to_any());
+  // If the rules deny all current listeners, one that they allow may only be restarting.
+  const bool is_denied = code == Errc::kDenied && record.rejection->remedy != Remedy::kAllowService;
+  const bool is_final =
+      is_denied || code == Errc::kRefused || (code == Errc::kVersion && !record.is_to_any());
   if (now >= record.retry_until || is_final) return fail(record, *record.rejection);
   table_.set_state(record, State::kDetached);
   record.rejected_by.clear();

@@ -22,7 +22,8 @@ bool MessageSender::try_publish(Instant now, Record& record) {
   const auto subscribers = subscriptions_.known_listeners(now, record.key());
   if (!subscribers) return false;
   if (subscribers->empty()) {
-    fail(record, {Errc::kNoSubscriber, "channel " + record.channel + " has no subscriber", ""});
+    const Error none{Errc::kNoSubscriber, "channel " + record.channel + " has no subscriber", ""};
+    fail(record, subscriptions_.denial("", record.key()).value_or(none));
     return true;
   }
   for (const Id& subscriber : *subscribers) {

@@ -159,8 +159,10 @@ std::optional<Error> Streams::review_listener(Instant now, PendingOpen& pending)
 
 Error Streams::no_stream_listener_error(Instant now, const PendingOpen& pending) const {
   if (pending.search->rejection) return *pending.search->rejection;
-  const auto known = subscriptions_.known_listeners(now, {KcpStreamKind::kStream, pending.channel});
+  const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
+  const auto known = subscriptions_.known_listeners(now, key);
   if (!known) return known.error();
+  if (auto denial = subscriptions_.denial(pending.peer_text, key)) return *std::move(denial);
   return {Errc::kNotServed,
           "no other reachable node" + with_tag_of(pending.peer_text) +
               " accepts streams on channel " + pending.channel,

@@ -4,6 +4,7 @@
 
 #include "base/peer_spec.h"
 #include "base/route_rule.h"
+#include "proto/acl/rule.h"
 
 namespace ginnel::node {
 namespace {
@@ -86,6 +87,29 @@ std::vector<ChannelDirectory::Listener> Subscriptions::candidates(Instant now,
     return !record || !has_tag(record->tags, tag_of_any_target(target));
   });
   return out;
+}
+
+// The watch of a channel lists its subscribers whatever the rules allow, so this needs no lookup in
+// a large network either. The error names none of them, just as listeners() omits them.
+std::optional<Error> Subscriptions::denial(std::string_view target, const KcpStreamKey& key) const {
+  const std::string_view tag = tag_of_any_target(target);
+  bool has_denied_listener = false;
+  for (const auto& listener : channels_->listeners(target.empty() ? key : consumer_key(key))) {
+    const Peer* peer = directory_.find(listener.id);
+    if (!peer || !admission_->is_allowed(listener.id)) continue;
+    if (!tag.empty() && !has_tag(peer->record.tags, tag)) continue;
+    if (!acl_->check_stream(self_.id, listener.id, key)) return std::nullopt;
+    has_denied_listener = true;
+  }
+  if (!has_denied_listener) return std::nullopt;
+  const std::string service =
+      (key.is_stream() ? acl::Service::stream(key.channel) : acl::Service::messages(key.channel))
+          .text();
+  return Error{Errc::kDenied,
+               "the access rules deny " + service + " to every node" + with_tag_of(target) +
+                   " that listens on it",
+               Remedy::kAllowService,
+               {service}};
 }
 
 Liveness Subscriptions::liveness(Instant now, const Id& node) const {

@@ -34,6 +34,9 @@ class Subscriptions : Component {
   std::vector<ChannelDirectory::Listener> consumers(const KcpStreamKey& kcp_stream) const;
   // Like listeners(), but fails with kHubUnreachable if the result would be a guess.
   Result<std::vector<Id>, Error> known_listeners(Instant now, const KcpStreamKey& kcp_stream) const;
+  // Returns kDenied if other nodes listen on the channel, but the access rules exclude all of them.
+  // `target` is kAnyAlias, perhaps with a tag, or empty for a published message.
+  std::optional<Error> denial(std::string_view target, const KcpStreamKey& key) const;
   ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
     return channels_->coverage(now, kcp_stream);
   }

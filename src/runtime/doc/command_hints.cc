@@ -140,6 +140,7 @@ std::string_view command_wording(Remedy remedy) {
     case kUseSystemPing:
       return "use the system ping with the address from `ginnel peers`; to change its name, revoke "
              "it and export it again";
+    case kAllowCaller: return "add this node to its --allow";
 
     case kShowPolicy: return "ginnel policy show";
     case kShowPeerPolicy: return "run `ginnel policy show` on the peer";
@@ -156,6 +157,8 @@ std::string_view command_wording(Remedy remedy) {
     case kApproveNameOrRevoke:
       return "approve the node's name with `ginnel nodes set NAME --name NAME`, or revoke the node";
     case kBindEphemeralName: return "use `ginnel invite --ephemeral --name {0}`";
+    case kAllowService:
+      return "add a rule that allows {0} from this node; see `ginnel policy show`";
 
     case kCheckInviteOptions: return "ginnel invite --help";
     case kInviteEphemeral: return "ginnel invite --ephemeral";

@@ -1,6 +1,11 @@
 #include "runtime/local_api/error_document.h"
 
+#include <ginnel/remedy.h>
+
 #include <gtest/gtest.h>
+
+#include "base/remedies.h"
+#include "runtime/doc/command_hints.h"
 
 namespace ginnel::local_api {
 namespace {
@@ -32,6 +37,33 @@ TEST(ErrorDocument, RejectsOtherJson) {
 }
 TEST(ErrorDocument, ToleratesInvalidUtf8) {
   EXPECT_TRUE(parse_error_document(error_document({Errc::kFile, "a\xff\xfe", ""})));
+}
+
+TEST(ErrorDocument, CarriesTheRemedyByNameWithItsWording) {
+  const std::string json = error_document({Errc::kTimeout, "t", Remedy::kDiagnosePeer, {"bob"}});
+  EXPECT_EQ(json, R"({"v":1,"error":{"code":"E_TIMEOUT","text":"t","hint":"ginnel why bob",)"
+                  R"("remedy":"diagnose_peer","remedy_arguments":["bob"],"exit":6}})");
+  const Error parsed = parse_error_document(json).value();
+  EXPECT_EQ(parsed.remedy, Remedy::kDiagnosePeer);
+  EXPECT_EQ(parsed.remedy_arguments, std::vector<std::string>{"bob"});
+}
+
+TEST(ErrorDocument, UnknownRemedyKeepsTheHint) {
+  const Error parsed =
+      parse_error_document(R"({"error":{"code":"E_USAGE","hint":"h","remedy":"later"}})").value();
+  EXPECT_EQ(parsed.remedy, Remedy::kNone);
+  EXPECT_EQ(parsed.hint, "h");
+}
+
+TEST(ErrorDocument, EveryRemedyHasACompleteWording) {
+  for (std::uint16_t number = 1; number < kRemedyNumberLimit; ++number) {
+    const std::string hint = doc::command_hint(Remedy{number}, {"a", "b"});
+    EXPECT_EQ(hint.empty(), remedy_name(Remedy{number}).empty()) << number;
+    EXPECT_EQ(hint.find_first_of("{}?"), hint.npos) << hint;
+  }
+  EXPECT_TRUE(doc::command_hint(Remedy::kJoinWithNewIdentity).starts_with("ginnel join --new"));
+  EXPECT_TRUE(doc::command_hint(Remedy::kJoinWithNewIdentity, {"hub"})
+                  .starts_with("ginnel join --hub --new"));
 }
 
 }  // namespace

@@ -361,11 +361,15 @@ TEST_F(Conformance, PublishAndAnyResponderFollowTheAccessRules) {
       eventually([&] { return node->diagnostics().subscribers(self_).value().size() == 2; }));
   EXPECT_TRUE(node->diagnostics().subscribers("forbidden").value().empty());
   node->publish("forbidden", "x").value();
-  EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_NO_SUBSCRIBER");
+  const Error denial = node->flush(kTimeout).get().error();
+  EXPECT_EQ(denial.code, Errc::kDenied);
+  EXPECT_EQ(remedy_name(denial.remedy), "allow_service");
+  EXPECT_EQ(denial.remedy_arguments, std::vector<std::string>{"channel/forbidden"});
+  EXPECT_NE(denial.hint.find("admin().policy()"), std::string::npos) << denial.hint;
   node->publish(self_, "x").value();
   node->flush(kTimeout).value();
   EXPECT_EQ(node->request(kAnyResponder, self_, "", kTimeout).get().value().from(), peer->id());
-  EXPECT_EQ(code_of(node->request(kAnyResponder, "forbidden", "", 1h).get()), "E_NOT_SERVED");
+  EXPECT_EQ(code_of(node->request(kAnyResponder, "forbidden", "", 1h).get()), "E_DENIED");
   node->send(other_, "forbidden", "x").value();
   EXPECT_EQ(code_of(node->flush(kTimeout).get()), "E_DENIED");
   EXPECT_TRUE(eventually([&] { return counted_ == 2; }));
