@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 
-from support.broker_frames import CONSUMER, NOT_DURABLE
+from support.broker_frames import CONSUMER, NO_HEADERS, NOT_DURABLE
 from support.daemon import join
 from support.polling import TIMEOUT, wait_for
 
@@ -89,7 +89,8 @@ def sized(data):
 
 
 def call(number, kind=0, channel=b""):
-    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b"") + NOT_DURABLE)
+    return sized(struct.pack("<BQB", 1, number, kind) + sized(b"hub") + sized(channel) + bytes(8) + sized(b"") + NOT_DURABLE
+                 + NO_HEADERS)
 
 
 def test_calls_are_pipelined(shared_hub, exit_stack):

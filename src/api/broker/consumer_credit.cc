@@ -70,12 +70,17 @@ void Distributor::open_job(Instant now, Subscriber& consumer, const node::Incomi
 
 void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& delivery,
                             const Settle& command) {
-  forget_job(now, client, command.delivery, delivery.open->record);
+  const node::IncomingRecord& job = delivery.open->record;
+  if (delivery.open->is_recalled) job_flows_[job.flow].is_grant_due = true;
+  forget_job(now, client, command.delivery, job);
   auto& subscribers = clients_.at(client).subscribers;
   const auto it = subscribers.find(delivery.subscription);
   if (it == subscribers.end() || it->second.open_jobs == 0) return;
   Subscriber& consumer = it->second;
   --consumer.open_jobs;
+  // A recalled job has waited behind a long one, so the average no longer predicts anything.
+  if (delivery.open->is_recalled && command.outcome == Settle::Outcome::kDeclined)
+    consumer.running_time.reset();
   if (command.outcome < Settle::Outcome::kHandled) return;
   const Nanoseconds time = std::clamp(command.running_time, 0ns, kRunningTimeCounted);
   consumer.running_time = (3 * consumer.running_time.value_or(time) + time) / 4;

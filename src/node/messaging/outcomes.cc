@@ -106,6 +106,9 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
       // Sending a job again at once, whenever the consumer likes, would let it waste our bandwidth.
       if (!record->is_recalled) return handle_rejection(now, *record, overloaded_error(name));
       record->was_delivered = false;
+      // The job must not be prefetched there again before the consumer has revised its credit.
+      if (auto& credit = durable_flows_.at({from, record->key()}).credit)
+        credit->limit = credit->slots;
       return reroute(*record);
     case Code::kTimedOut:
       record->was_delivered = true;
