@@ -85,14 +85,17 @@ bool PortStreams::owns_addresses(const Entry& entry) const {
 
 void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
   const node::Peer* const peer = daemon_.node().directory().find_address(to.address);
+  // With a TUN device, packets are no alternative, and the gateway has its own limit.
+  const bool is_counted = daemon_.is_userspace();
   // Only the packet filter knows that an exit node's resolver needs no rule.
-  if (!peer || to.port == kOverlayDnsPort || !quota_.has_capacity(peer->record.id))
+  if (!peer ||
+      (is_counted && (to.port == kOverlayDnsPort || !quota_.has_capacity(peer->record.id))))
     return pipe->fail(gateway::kNoStream);
   const Id id = peer->record.id;
   const std::uint64_t call = daemon_.next_call_id();
-  quota_.add(id);
+  if (is_counted) quota_.add(id);
   opening_[call] = {std::move(pipe), id, address_of(daemon_.node().self(), to.address.is_v4()),
-                    to.address};
+                    to.address, is_counted};
   streams_.open(io::now(), call, id.text(), wire::PortChannel::to_address(to).text(),
                 gateway::Dialer::kAttemptTimeout);
 }
@@ -128,7 +131,7 @@ bool PortStreams::handle_opened(const node::StreamOpened& opened) {
   if (opened.stream) {
     add(*opened.stream, opening.mapped());
   } else {
-    quota_.remove(opening.mapped().peer);
+    if (opening.mapped().is_counted) quota_.remove(opening.mapped().peer);
     opening.mapped().pipe->fail(errno_of(opened.stream.error()));
   }
   return true;
@@ -158,6 +161,7 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
     streams_.reject(id, wire::StreamReset::Code::kRejected);
   } else if (streams_.accept(id)) {
     quota_.add(id.peer);
+    entry.is_counted = true;
     entry.pipe = daemon_.tcp_gateway().accept_stream(
         {entry.own_address.text(), channel->port, entry.peer_address}, format_status);
     add(id, std::move(entry));
@@ -199,7 +203,7 @@ bool PortStreams::advance(const node::StreamId& id) {
   if (is_done) {
     entry.pipe->control.waker = nullptr;
     streams_.release(id);
-    if (!id.is_local) quota_.remove(entry.peer);
+    if (entry.is_counted) quota_.remove(entry.peer);
     if (id.is_local && !id.locally_initiated) --program_connections_;
     entries_.erase(found);
   }

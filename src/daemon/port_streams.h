@@ -35,6 +35,7 @@ class PortStreams {
     std::shared_ptr<gateway::StreamPipe> pipe;
     Id peer;
     Address own_address{}, peer_address{};  // unset for a local stream
+    bool is_counted = false;                // in quota_
     bool is_finished = false;               // closed for writing
   };
 

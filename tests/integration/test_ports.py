@@ -277,6 +277,20 @@ def test_concurrent_connections_in_all_directions(lab):
         assert all(pool.map(lambda case: lab.ask(*case, size=200_000), cases))
 
 
+def test_a_host_is_refused_at_its_limit_for_one_embedded_node(lab):
+    with contextlib.ExitStack() as stack:
+        def count():
+            for _ in range(600):
+                try:
+                    connection = stack.enter_context(lab.connect("vpn2", "plain", "app2", 80))
+                    yield connection.recv(100) == b"listen vpn2\n"
+                except ConnectionError:
+                    return
+        assert 500 <= sum(count()) <= 512
+        assert lab.ask("vpn2", "plain", "app", 80)
+    wait_for("the connections have ended", lambda: lab.ask("vpn2", "plain", "app2", 80))
+
+
 def test_an_embedded_node_refuses_udp_and_why_explains_it(lab):
     vpn = lab.nodes["vpn"]
     for address in lab.nodes["app"].addresses:

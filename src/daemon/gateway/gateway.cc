@@ -26,7 +26,10 @@ Result<std::unique_ptr<Gateway>, Error> Gateway::start(Options options) {
 }
 
 Gateway::Gateway(Options options, std::unique_ptr<io::EventLoop> loop)
-    : options_(std::move(options)), loop_(std::move(loop)) {}
+    : options_(std::move(options)),
+      loop_(std::move(loop)),
+      from_host_({.total = TcpStack::kFromHostMax, .per_owner = TcpStack::kFromHostPerAddressMax}) {
+}
 
 Gateway::~Gateway() { stop(); }
 
@@ -185,28 +188,38 @@ std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
 void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
   const Endpoint to{flow.local, flow.flow.local_port};
-  const bool is_from_host = options_.tun && !is_own(to.address);
-  const Address& peer = is_from_host ? to.address : flow.flow.remote.address;
-  if (sessions_.size() - count_sessions(std::nullopt) >= TcpStack::kInboundMax ||
-      count_sessions(peer) >= TcpStack::kInboundPerAddressMax)
+  if (options_.tun && !is_own(to.address)) {
+    if (!from_host_.has_capacity(to.address)) return drops_.count(Drop::kLimit);
+    from_host_.add(to.address);
+    add_session(std::nullopt, std::move(client), *dial_stream(std::nullopt, to)).destination =
+        to.address;
+    return;
+  }
+  const Address& source = flow.flow.remote.address;
+  const std::size_t outbound = count_sessions(std::nullopt) + from_host_.total_usage();
+  if (sessions_.size() - outbound >= TcpStack::kInboundMax ||
+      count_sessions(source) >= TcpStack::kInboundPerAddressMax)
     return drops_.count(Drop::kLimit);
-  auto server = is_from_host ? dial_stream(std::nullopt, to) : dial_served(peer, to);
-  if (server) add_session(peer, std::move(client), *std::move(server));
+  if (auto server = dial_served(source, to))
+    add_session(source, std::move(client), *std::move(server));
 }
 
 template <class... Arguments>
-void Gateway::add_session(const std::optional<Address>& source, Arguments&&... arguments) {
+Gateway::Entry& Gateway::add_session(const std::optional<Address>& source,
+                                     Arguments&&... arguments) {
   const std::uint64_t id = next_id_++;
   const Waker wake = [this, id] { woken_.insert(id); };
   Overlay& overlay = *this;
   sessions_[id] = {std::make_unique<Session>(overlay, wake, std::forward<Arguments>(arguments)...),
                    loop_->add_alarm(wake), source};
   wake();
+  return sessions_.at(id);
 }
 
 std::size_t Gateway::count_sessions(const std::optional<Address>& source) const {
-  return static_cast<std::size_t>(std::ranges::count_if(
-      sessions_, [&](const auto& entry) { return entry.second.source == source; }));
+  return static_cast<std::size_t>(std::ranges::count_if(sessions_, [&](const auto& entry) {
+    return entry.second.source == source && !entry.second.destination;
+  }));
 }
 
 void Gateway::advance_sessions() {
@@ -219,6 +232,7 @@ void Gateway::advance_sessions() {
       loop_->set(entry.alarm, entry.session->next_timeout());
     } else {
       if (entry.session->has_invalid_request()) drops_.count(Drop::kProxyRequest);
+      if (entry.destination) from_host_.remove(*entry.destination);
       loop_->remove(entry.alarm);
       sessions_.erase(found);
     }

@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "base/per_peer_quota.h"
 #include "daemon/gateway/drops.h"
 #include "daemon/gateway/packet_filter.h"
 #include "daemon/gateway/session.h"
@@ -68,7 +69,9 @@ class Gateway final : Overlay {
   struct Entry {
     std::unique_ptr<Session> session;
     io::Alarm alarm;
-    std::optional<Address> source;  // the peer's address, unless a client's request chose it
+    std::optional<Address> source;  // set for inbound connections
+    // Set if the stack has accepted a connection of this host in that node's place.
+    std::optional<Address> destination{};
   };
 
   Gateway(Options options, std::unique_ptr<io::EventLoop> loop);
@@ -94,7 +97,7 @@ class Gateway final : Overlay {
   void accept_proxy_client();
   void accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client);
   template <class... Arguments>
-  void add_session(const std::optional<Address>& source, Arguments&&... arguments);
+  Entry& add_session(const std::optional<Address>& source, Arguments&&... arguments);
   std::size_t count_sessions(const std::optional<Address>& source) const;
   void advance_sessions();
 
@@ -110,6 +113,7 @@ class Gateway final : Overlay {
   std::uint64_t next_id_ = 0;
   std::set<std::uint64_t> woken_;
   std::map<std::uint64_t, Entry> sessions_;
+  PerPeerQuota<Address> from_host_;  // counts those with a destination
 
   std::thread thread_;
 };

@@ -144,7 +144,7 @@ void StackProcess::send_configuration() {
   ByteVector ports(ports_.size() * sizeof(std::uint16_t));
   Writer writer(ports);
   for (const std::uint16_t port : ports_) writer.u16be(port);
-  link_.send({LinkMessage::Type::kPorts}, ports);
+  if (options_.mode == TcpStack::Mode::kHost) link_.send({LinkMessage::Type::kPorts}, ports);
   link_.send({LinkMessage::Type::kAddresses}, std::as_bytes(std::span(addresses_)));
 }
 

@@ -10,6 +10,7 @@
 #include "daemon/gateway/segment_guard.h"
 #include "daemon/gateway/stack_connection.h"
 #include "dataplane/checksum.h"
+#include "dataplane/icmp.h"
 
 namespace ginnel::gateway {
 namespace {
@@ -254,13 +255,33 @@ void TcpStack::accept(ConstBytes syn) {
   const PacketKind kind = classify(syn, *ip, addresses_);
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment || segment->flow.local_port == 0) return;
+  const bool is_from_host = std::ranges::count(node_addresses_, ip->source) > 0;
+  if (is_from_host && !admit_from_host({ip->destination, segment->flow})) {
+    dataplane::IcmpErrorGenerator generator;
+    const ConstBytes reset = generator.refused({}, syn, *ip);
+    if (!reset.empty() && packets_.size() < kQueuedPacketsMax)
+      packets_.push_back(to_vector(reset.subspan(dataplane::kVnetHeaderBytes)));
+    return drops_.count(Drop::kLimit);
+  }
   const std::uint16_t port = segment->flow.local_port;
   if (!listeners_.contains(port)) listeners_[port] = listen(port);
   handle_segment(syn, ip->destination, *segment);
 }
 
-// lwIP aborts a handshake whose listener is gone.
-void TcpStack::close_idle_listeners() {
+bool TcpStack::admit_from_host(const BoundFlow& flow) {
+  const auto has_space = [&] {
+    const auto to_peer = std::ranges::count(from_host_, flow.local, &BoundFlow::local);
+    return from_host_.size() < kFromHostMax && to_peer < std::ptrdiff_t{kFromHostPerAddressMax};
+  };
+  if (from_host_.contains(flow)) return true;
+  if (!has_space()) forget_ended_flows();
+  return has_space() && from_host_.insert(flow).second;
+}
+
+void TcpStack::forget_ended_flows() {
+  const std::set<BoundFlow> open = open_flows();
+  std::erase_if(from_host_, [&](const BoundFlow& flow) { return !open.contains(flow); });
+  // lwIP aborts a handshake whose listener is gone.
   std::set<std::uint16_t> needed;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (pcb->state == SYN_RCVD && listeners_.contains(pcb->local_port))
@@ -362,13 +383,14 @@ bool TcpStack::admit(const Address& local, const Flow& flow) {
   if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, local, flow)) tcp_abort(previous);
   if (!listeners_.contains(flow.local_port)) return true;  // lwIP responds with a reset
   limit_time_wait();
-  return has_capacity(peer_of(local, flow.remote.address));
+  return from_host_.contains({local, flow}) || has_capacity(peer_of(local, flow.remote.address));
 }
 
 bool TcpStack::has_capacity(const Address& peer) {
   std::size_t total = 0, from_address = 0;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (mode_ == Mode::kHost && !pcb->listener) continue;
+    if (from_host_.contains({from_lwip(pcb->local_ip), flow_of(*pcb)})) continue;
     ++total;
     if (peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer) ++from_address;
   }
@@ -406,7 +428,7 @@ void TcpStack::tick() {
   for (auto& [address, remaining] : quarantined_) remaining -= kTickInterval;
   std::erase_if(quarantined_, [](const auto& entry) { return entry.second <= 0s; });
   for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
-  if (mode_ == Mode::kTransparent) close_idle_listeners();
+  if (mode_ == Mode::kTransparent) forget_ended_flows();
   const u32_t before = tcp_ticks;
   tcp_tmr();
   if (tcp_ticks != before) detect_dead_peers();

@@ -32,6 +32,10 @@ class TcpStack {
   /// Inbound connections, including half-open and closing ones. Further SYNs are dropped.
   static constexpr std::size_t kInboundMax = 512;
   static constexpr std::size_t kInboundPerAddressMax = 128;
+  /// Connections from this host that accept() takes in another node's place. Further ones are
+  /// reset.
+  static constexpr std::size_t kFromHostMax = 1024;
+  static constexpr std::size_t kFromHostPerAddressMax = 512;
   /// Beyond this, the oldest connections leave TIME-WAIT early.
   static constexpr std::size_t kTimeWaitMax = 512;
   /// Segments per connection. Beyond this, they are discarded and must be retransmitted.
@@ -90,7 +94,8 @@ class TcpStack {
   class AssumedAddress;
 
   void assume_address(const Address& address);
-  void close_idle_listeners();
+  bool admit_from_host(const BoundFlow& flow);
+  void forget_ended_flows();
   bool has_capacity(const Address& peer);
   bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
@@ -109,6 +114,7 @@ class TcpStack {
   std::vector<Address> addresses_;  // the same, or in Mode::kTransparent the assumed one
   std::map<std::uint16_t, tcp_pcb*> listeners_;
   std::map<Address, Nanoseconds> quarantined_;  // the time that remains
+  std::set<BoundFlow> from_host_;
   std::deque<Accepted> accepted_;
   std::deque<ByteVector> packets_;
 };

@@ -57,7 +57,7 @@ class HostilePeer : StackPeer {
 
   void open() {
     state_ = {};
-    const bool is_v6 = rarely(128), is_outbound = rarely(128) || is_transparent_;
+    const bool is_v6 = rarely(128), is_outbound = rarely(128);
     last_.from = {is_v6 ? kPeerAddress6 : kPeerAddress, ++port_};
     last_.to = {is_v6 ? kOwnAddress6 : kOwnAddress, kServedPort};
     state_.rcv_nxt = offset();
@@ -68,7 +68,9 @@ class HostilePeer : StackPeer {
     }
     observe();
     if (is_outbound && rarely(32)) return;
-    send(in_order(is_outbound ? kSyn | kAck : kSyn));
+    const Segment syn = in_order(is_outbound ? kSyn | kAck : kSyn);
+    if (is_transparent_ && !is_outbound) stack.accept(syn.packet());
+    send(syn);
     if (!rarely(64)) send(in_order(kAck));
   }
 
