@@ -367,8 +367,10 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
   if (!channels) return Fail(stream_closed_error());
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
   // A caller writes only to a server that has accepted it, which ends a series of refusals.
-  if (id.locally_initiated && stream.bytes_written == 0)
-    subscriptions_.selector().handle_answer(now, {KcpStreamKind::kStream, stream.channel}, id.peer);
+  if (id.locally_initiated && stream.bytes_written == 0) {
+    subscriptions_.selector().handle_answer(find(id.peer)->last_received.value_or(Instant()),
+                                            {KcpStreamKind::kStream, stream.channel}, id.peer);
+  }
   const std::size_t total = data.size();
   while (!data.empty()) {
     const std::size_t capacity = std::max<std::size_t>(channels->send_capacity(kcp_stream), 1);
