@@ -150,7 +150,7 @@ def test_rejections_are_reported(alice, bob, echo):
         with Command(bob, "serve", str(echo.port), "--allow", "carol") as serve:
             assert is_rejected(forward.port())
             assert forward.wait_for("[E_REFUSED]"), forward.output
-            assert serve.wait_for("rejected alice: not in --allow"), serve.output
+            assert serve.wait_for("rejected alice: not on the allow list"), serve.output
         with Command(bob, "serve", str(echo.port), "--allow", "alice"):
             assert round_trip(forward.port(), b"hello") == b"hello", f"`forward` survives rejections: {forward.output}"
     with Command(bob, "serve", str(closed_port)), Command(alice, "forward", "0", f"bob:{closed_port}") as forward:

@@ -126,7 +126,7 @@ void CallTable::lock(broker::Call call, LockDone done, Lock::OnLost on_lost,
   const auto state = std::make_shared<LockState>(
       LockState{std::move(done), Listener<Error>::make(executor_, std::move(on_lost)), {}});
   auto ended = [executor = executor_, state](const broker::Completed& result) {
-    const Error reason = result.error.value_or(lease_expired_error());
+    const Error reason = executor->explain(result.error.value_or(lease_expired_error()));
     if (state->held) {
       state->held->mark_lost();
     } else {

@@ -24,6 +24,8 @@ class Client {
   // See SendQueue for `transmit`.
   Client(std::shared_ptr<Executor> executor, Executor::Task transmit);
 
+  const Executor& executor() const { return *executor_; }
+
   // --- Application threads
 
   Result<void, Error> send(SendQueue::Kind kind, std::string_view peer, std::string_view channel,

@@ -1,5 +1,7 @@
 #include "api/sockets/dial.h"
 
+#include <ginnel/remedy.h>
+
 #include "base/peer_spec.h"
 #include "io/clock.h"
 #include "proto/wire/port_stream.h"
@@ -22,7 +24,7 @@ Error refusal_error(wire::PortStatus status, std::uint16_t port) {
     case wire::PortStatus::kNotServed: return not_served_error(port);
     case wire::PortStatus::kNotAllowed:
       return {Errc::kRefused, "an allow list or a firewall does not allow this node",
-              "add this node to its --allow"};
+              Remedy::kAllowCaller};
     case wire::PortStatus::kUnreachable:
       return {Errc::kRefused, "the peer cannot reach the server behind the port",
               "check the log of the program that serves it"};
@@ -123,6 +125,8 @@ void Dial::handle_refusal(Error error) {
 void Dial::finish(Outcome outcome) {
   stream_.reset();
   loop_.set(alarm_, std::nullopt);
+  // A forwarder reports its failures without a future, which would otherwise word the remedy.
+  if (!outcome) outcome = Fail(client_.executor().explain(outcome.error()));
   const Done done = done_;
   done(std::move(outcome));
 }

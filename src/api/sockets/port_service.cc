@@ -40,7 +40,7 @@ void PortService::accept(Stream incoming) {
   const Id peer = incoming.peer();
   auto stream = std::make_unique<StreamConnection>(loop_, std::move(incoming));
   if (options_.is_allowed && !options_.is_allowed(peer))
-    return reject(std::move(stream), wire::PortStatus::kNotAllowed, "not in --allow");
+    return reject(std::move(stream), wire::PortStatus::kNotAllowed, "not on the allow list");
   if (!has_descriptor_share(quota_.usage(peer), quota_.total_usage(), pending_.size())) {
     return reject(std::move(stream), wire::PortStatus::kTooMany,
                   descriptor_limit_error(quota_.usage(peer)).text);
