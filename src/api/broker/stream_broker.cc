@@ -94,6 +94,9 @@ std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string
     if (!is_by_address || address_port(it->second.client, channel))
       candidates.push_back({it->second});
   }
+  // Another user must not get a share of a port that root serves, perhaps with an allow list.
+  const auto is_other = [&](const auto& one) { return unprivileged_.contains(one.member.client); };
+  if (port && !std::ranges::all_of(candidates, is_other)) std::erase_if(candidates, is_other);
   if (candidates.empty()) return std::nullopt;
   return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
       .member;

@@ -158,7 +158,11 @@ bool TunBridge::offer_to_host(ConstBytes syn) {
   {
     const std::lock_guard lock(mutex_);
     if (!ports_.contains(segment->flow.local_port)) return false;
-    if (offered_.size() == kOfferedMax) offered_.clear();
+    // The SYNs that a firewall drops are never answered. A flood of them displaces its own.
+    if (offered_.size() == kOfferedMax) {
+      const auto own = offered_.lower_bound({ip->source, {}});
+      offered_.erase(own == offered_.end() ? offered_.begin() : own);
+    }
     offered_[at_sender(*ip, segment->flow)] = to_vector(syn);
   }
   const std::array<std::byte, dataplane::kVnetHeaderBytes> no_offloads{};

@@ -19,7 +19,7 @@ namespace ginnel::gateway {
 
 class TunBridge final : public forwarding::PacketDiverter {
  public:
-  /// SYNs to published ports that the host has not answered. Beyond this, all are forgotten.
+  /// SYNs to published ports that the host has not answered. Beyond this, one is forgotten.
   static constexpr std::size_t kOfferedMax = 4096;
 
   /// All arguments are IP packets. The first two are called on the forwarding threads.

@@ -32,6 +32,7 @@ bool Streams::is_served(const std::string& channel) const {
   const auto port = wire::PortChannel::parse(channel);
   if (!port || !port->is_by_address())
     return subscriptions_.contains({KcpStreamKind::kStream, channel});
+  if (channel != port->text()) return false;  // each spelling would have its own quota
   return host_stack_ != HostStack::kNone || is_published_by_address(port->port);
 }
 
