@@ -356,6 +356,15 @@ def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir,
     [letter] = outbox.dead_letters()
     assert (letter.id, letter.delivery_count, letter.headers) == (ids[1], 0, TRACE) and "E_VERSION" in letter.reason
 
+    for number in range(40):
+        outbox.send("@any", "jobs", f"job-{number}", headers=TRACE if number < 20 else None)
+    assert sorted(read(20)) == [f"job-{number}" for number in range(20, 40)]
+    with pytest.raises(TimeoutError, match="cannot receive headers"):
+        outbox.flush(0.1)
+    with node.on_message("jobs", published.put):
+        outbox.flush(TIMEOUT)
+    assert [message.headers for message in published.queue] == [TRACE] * 20
+
     peer.shut_down()
     node.send("peer", "jobs", "queued", headers=TRACE)
     upgraded = Daemon(str(new.dir / "ginnel"), peer.dir)

@@ -179,8 +179,9 @@ void MessageSender::back_off(Instant now, Record& record) {
   const Errc code = record.rejection->code;
   // If the rules deny all current listeners, one that they allow may only be restarting.
   const bool is_denied = code == Errc::kDenied && record.rejection->remedy != Remedy::kAllowService;
-  const bool is_final =
-      is_denied || code == Errc::kRefused || (code == Errc::kVersion && !record.is_to_any());
+  // A listener that can receive headers may be restarting too. An outbox waits for that itself.
+  const bool is_too_old = code == Errc::kVersion && (!record.is_to_any() || record.durable);
+  const bool is_final = is_denied || code == Errc::kRefused || is_too_old;
   if (now >= record.retry_until || is_final) return fail(record, *record.rejection);
   table_.set_state(record, State::kDetached);
   record.rejected_by.clear();
@@ -403,7 +404,7 @@ void MessageSender::fail(Record& record, const Error& reason) {
 
 void MessageSender::fail(Record& record, const Error& reason, Fate fate) {
   if (record.kind == Kind::kAcked) {
-    // Compatibility with 0.3: an outbox that kept retrying would hold back all later messages.
+    // Compatibility with 0.3: tells the outbox that the message, not its destination, is at fault.
     record.is_rejected |= reason.code == Errc::kVersion && !record.headers.empty();
     emit(AckCompleted{record.call, record.peer, record.peer_text, reason, record.was_delivered,
                       record.is_rejected});
