@@ -214,10 +214,9 @@ class GINNEL_EXPORT Request : public Message {
   bool wait_canceled(std::chrono::nanoseconds timeout) const {
     return state_->caller->wait_canceled(timeout);
   }
-  /// Calls `handler` once, on the handler thread, when the node learns that the requester has
-  /// stopped waiting, or soon if it already has. This suits a request that is answered after its
-  /// handler has returned. A requester that is cut off or runs release 0.3 does not report its
-  /// timeout, so also limit the work to remaining(). A gossip query never calls it.
+  /// Calls `handler` once when is_canceled() becomes true, or soon if it already is. It runs on the
+  /// handler thread, so it cannot interrupt a running handler. It suits a request that is answered
+  /// after its handler has returned. A gossip query never calls it.
   Subscription on_cancel(std::function<void()> handler) const {
     if (!handler) return Subscription(Error{Errc::kUsage, "the handler is empty", ""});
     return state_->caller->on_cancel(std::move(handler));

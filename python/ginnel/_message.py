@@ -113,10 +113,10 @@ class Request(Message):
         return self.canceled
 
     def on_cancel(self, handler: Callable[[], object]) -> None:
-        """Calls `handler()` once, on the handler thread, when the node learns that the requester has stopped waiting.
+        """Calls `handler()` once when `canceled` becomes true, or soon if it already is.
 
-        This suits a request that is answered after its handler has returned. A requester that is cut off or runs
-        release 0.3 does not report its timeout, so also limit the work to `remaining()`.
+        It runs on the handler thread, so it cannot interrupt a running handler. It suits a request that is answered
+        after its handler has returned.
         """
         reject_async(handler)
         self._cancel_handlers.append(handler)

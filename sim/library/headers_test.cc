@@ -123,13 +123,24 @@ TEST_F(SimulatedCalls, RunningHandlerLearnsThatItsCallerHasGivenUp) {
   own.cancel();
   net_.run_for(100ms);
   EXPECT_EQ(canceled_, (std::multiset<std::string>{"canceled", "own"}));
-  net_.run_for(1s);
+  net_.run_for(1100ms);
   EXPECT_EQ(canceled_.count("timed out"), 1u);
   EXPECT_EQ(canceled_.count("closed"), 0u);
   (void)a_.close({.linger = 0s}).get();
   net_.run_for(1s);
   EXPECT_EQ(canceled_.size(), 4u);
   for (const Request& request : held_) EXPECT_TRUE(request.is_canceled());
+}
+
+TEST_F(SimulatedCalls, DeadlineCancelsTheRequestOfACallerThatIsCutOff) {
+  const auto responder = hold_requests(b_);
+  auto call = a_.request("b", "work", "cut off", 3s);
+  net_.run_for(1s);
+  set_links({.loss = 1});
+  net_.run_for(1800ms);
+  EXPECT_TRUE(canceled_.empty());
+  net_.run_for(400ms);
+  EXPECT_EQ(canceled_.count("cut off"), 1u);
 }
 
 TEST_F(SimulatedCalls, AnsweredRequestIsNeverCanceled) {

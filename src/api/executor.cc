@@ -27,7 +27,7 @@ void Executor::retry(Nanoseconds timeout, const CancelToken& token,
   const auto entry = std::make_shared<Retry>(Retry{deadline_after(timeout), std::move(attempt)});
   std::unique_lock lock(retries_mutex_);
   const std::uint64_t id = ++last_retry_;
-  if (is_finished_ || !token->on_cancel([this, id] { remove_retry(id); })) return;
+  if (is_finished_ || (token && !token->on_cancel([this, id] { remove_retry(id); }))) return;
   retries_.emplace(id, entry);
   lock.unlock();
   // Sets the alarm, and covers a change since the first attempt.

@@ -335,11 +335,7 @@ void MessageSender::handle_timeout(Instant now) {
 
 void MessageSender::handle_timer(Instant now, Record& record) {
   if (!record.is_call() || record.deadline <= now || record.state == State::kUnrouted) {
-    // Other receivers know the deadline, so only a request's running handler has news to get.
-    // Compatibility with 0.3: it would not pass that on.
-    const Session* session = record.kind == Kind::kRequest ? find(record.peer) : nullptr;
-    if (record.peer == self_.id || (session && session->hello.negotiated().is_current()))
-      withdraw(record);
+    if (record.peer == self_.id) withdraw(record);  // other receivers know the deadline
     return time_out(now, record);
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
