@@ -194,6 +194,22 @@ TEST_F(WaitForVisibility, GivesUpOnACrashedWatcherButNotOnASlowOne) {
   EXPECT_TRUE(finds(alice, bob, "first"));
   kill(alice);
   EXPECT_LE(subscribe_and_wait(bob, "second").value(), directory::kWatcherTimeout + 1s);
+  EXPECT_LE(subscribe_and_wait(bob, "third").value(), 1s);
+}
+
+TEST_F(WaitForVisibility, AbandonedWaitDoesNotMakeTheNextOneSkipAHub) {
+  const Host second = add_hub();
+  const Host bob = join_and_start("bob");
+  run_for(5s);
+  // The new profile is still unsent, so no request can follow it.
+  advertise(bob, {"first"});
+  EXPECT_FALSE(
+      bob->node->subscriptions().is_visible(wire_.now(), bob->node->subscriptions().version()));
+  run_for(1min);
+  wire_.extra_delay = [&](const Endpoint&, const Endpoint& to) {
+    return Nanoseconds(to == second->host->endpoint ? 700ms : 0ms);
+  };
+  EXPECT_GE(subscribe_and_wait(bob, "second"), 700ms);
 }
 
 TEST_F(WaitForVisibility, NeedsOneHubAndOutlastsItsRestart) {

@@ -9,6 +9,8 @@ namespace {
 constexpr Nanoseconds kHubConnectTimeout = 3s;
 // Once one hub has confirmed, another that has crashed or is hostile cannot delay that for longer.
 constexpr Nanoseconds kConfirmationTimeout = 2 * directory::kWatcherTimeout;
+// A caller that is still waiting polls much more often than this.
+constexpr Nanoseconds kPollGapMax = 1s;
 // Compatibility with 0.3: its hubs confirm nothing. They pass a profile on within 100 ms of
 // receiving it, which leaves the rest of this time for the watchers' links.
 constexpr Nanoseconds kAssumedPropagation = 1s;
@@ -41,7 +43,11 @@ bool DirectoryClient::is_visible(Instant now, std::uint64_t version, std::uint64
 void DirectoryClient::request_confirmation(Instant now, const Id& hub, std::uint64_t version) {
   HubView& view = views_.at(hub);
   Visibility& visibility = view.visibility;
-  if (!visibility.awaited_since) visibility.awaited_since = now;
+  // A wait that ended before its request could be sent must not count against the hub.
+  const bool was_abandoned =
+      visibility.requested == visibility.confirmed && now >= visibility.polled_at + kPollGapMax;
+  if (!visibility.awaited_since || was_abandoned) visibility.awaited_since = now;
+  visibility.polled_at = now;
   if (visibility.assumed_at && now >= *visibility.assumed_at)
     return handle(now, hub, directory::Announced{visibility.requested});
   if (visibility.requested != visibility.confirmed) return;
@@ -69,7 +75,9 @@ void DirectoryClient::handle(Instant, const Id& hub, const directory::Announced&
   Visibility& visibility = views_.at(hub).visibility;
   if (announced.version != visibility.requested || announced.version == visibility.confirmed)
     return;
-  visibility = {announced.version, announced.version, std::nullopt, std::nullopt};
+  visibility.confirmed = announced.version;
+  visibility.awaited_since.reset();
+  visibility.assumed_at.reset();
 }
 
 }  // namespace ginnel::node

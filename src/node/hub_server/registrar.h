@@ -78,7 +78,10 @@ class Registrar final : Component, public RegisteredPeers {
   // Publishes this hub's session key and addresses if they have changed.
   void advertise(Instant now);
   void record_version(Instant now, const Id& id, std::string_view software_version);
-  void record_activity(Instant now, const Id& id) { peer_table_.touch(now, id); }
+  void record_activity(Instant now, const Id& id) {
+    peer_table_.touch(now, id);
+    server_.handle_activity(id);
+  }
   // Drops the sightings of nodes whose last lease is gone.
   void handle_records(Instant now, const RecordChanges& changes);
   // Stores the sightings that have changed.

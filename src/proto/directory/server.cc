@@ -265,6 +265,8 @@ void Server::await_watchers(Instant now, const Id& id, std::set<Id> watchers) {
   // A watcher whose watch has overflowed gets no more changes, but relies on its old entries until
   // it has learned that.
   watchers.insert(overflowing_.begin(), overflowing_.end());
+  // A laptop that has gone to sleep stays registered for a while, and would delay every barrier.
+  std::erase_if(watchers, [&](const Id& watcher) { return silent_.contains(watcher); });
   if (watchers.empty()) return answer_barrier(now, id);
   for (const Id& watcher : watchers) awaited_.emplace(watcher, id);
   found->second.awaits = Barrier::Awaits::kWatchers;
@@ -280,6 +282,7 @@ void Server::handle_acknowledged(Instant now, const Id& watcher) {
 
 void Server::release_watcher(Instant now, const Id& watcher) {
   overflowing_.erase(watcher);
+  silent_.erase(watcher);
   for (;;) {
     const auto next = awaited_.lower_bound({watcher, Id()});
     if (next == awaited_.end() || next->first != watcher) return;
@@ -493,7 +496,11 @@ std::set<Id> Server::take_due(Instant now) {
     apply_profile(now, *id, next_profiles_.at(*id));
   while (const auto id = deferred_announcements_.take_expired(now))
     announce_when_affordable(now, *id);
-  while (const auto id = barrier_deadlines_.take_expired(now)) answer_barrier(now, *id);
+  while (const auto id = barrier_deadlines_.take_expired(now)) {
+    const std::set<Id>& late = barriers_.at(*id).watchers;
+    silent_.insert(late.begin(), late.end());
+    answer_barrier(now, *id);
+  }
   std::set<Id> out;
   if (wake_at_ && *wake_at_ <= now) {
     wake_at_.reset();

@@ -76,6 +76,8 @@ class Server {
   bool handle_announce(Instant now, const Id& id, ConstBytes body);
   // Call when the watcher has acknowledged everything that send_next() has offered it.
   void handle_acknowledged(Instant now, const Id& watcher);
+  // Call for each packet from the node.
+  void handle_activity(const Id& id) { silent_.erase(id); }
 
   // Offers one DIRECTORY message. Returns false if there is none, or `send` refuses it.
   bool send_next(Instant now, const Id& watcher, const Send& send);
@@ -176,6 +178,7 @@ class Server {
   std::map<Id, Barrier> barriers_;
   std::set<std::pair<Id, Id>> awaited_;  // a watcher, and a node whose barrier waits for it
   std::set<Id> overflowing_;             // watchers that may not know yet that a watch has ended
+  std::set<Id> silent_;  // watchers that have sent nothing since a barrier gave up on them
   DeadlineQueue<Id> barrier_deadlines_;
   std::set<Id> due_;
   std::optional<Instant> wake_at_;
