@@ -110,6 +110,12 @@ inline constexpr std::string_view kAnyResponder = "@any";
 /// The default for how long closing a node waits for queued messages.
 inline constexpr std::chrono::seconds kDefaultLinger{10};
 
+/// Options for Node::poll().
+struct PollOptions {
+  /// Keeps running the event loop until this time. Default: one turn.
+  std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::min();
+};
+
 /// Options for Node::close().
 struct CloseOptions {
   /// How long to wait for queued messages. Default: the `linger` that the node was started with.
@@ -477,12 +483,11 @@ class GINNEL_EXPORT Node {
   int fd() const;
   /// Returns when poll() must next be called, for applications that do not watch fd().
   std::optional<std::chrono::steady_clock::time_point> next_deadline() const;
-  /// Runs one turn of the event loop, or more up to `until` if given. A turn starts no further
+  /// Runs one turn of the event loop, or more up to PollOptions::until. A turn starts no further
   /// handler after 1 ms, and fd() stays readable while work remains. Does nothing inside a handler.
   ///
   /// Errors: kUsage (the node does not use Loop::kExternal), kClosed.
-  Result<void, Error> poll(
-      std::chrono::steady_clock::time_point until = std::chrono::steady_clock::time_point::min());
+  Result<void, Error> poll(const PollOptions& options = {});
 
  private:
   friend class api::Backend;

@@ -391,9 +391,9 @@ std::optional<std::chrono::steady_clock::time_point> Node::next_deadline() const
   return impl_->executor()->next_deadline();
 }
 
-Result<void, Error> Node::poll(std::chrono::steady_clock::time_point until) {
+Result<void, Error> Node::poll(const PollOptions& options) {
   if (!impl_) return Fail(moved_from_error());
-  return api::pin(impl_)->executor()->poll(until);
+  return api::pin(impl_)->executor()->poll(options.until);
 }
 
 Future<Result<std::vector<PeerInfo>, Error>> Diagnostics::peers() const {

@@ -79,27 +79,19 @@ int catch_exceptions(ginnel_error* error, Function&& function) noexcept {
   }
 }
 
-// Copies a size-prefixed struct, zeroing fields that an older caller lacks. Returns false if it is
-// too small or sets fields unknown to this version.
-template <class Struct>
-bool copy_versioned_struct(const Struct* from, std::size_t min_size, Struct& out) {
-  if (!from || from->size < min_size) return false;
-  out = {};
-  std::memcpy(&out, from, std::min(from->size, sizeof out));
-  const auto* bytes = reinterpret_cast<const unsigned char*>(from);
-  for (std::size_t i = sizeof out; i < from->size; ++i) {
-    if (bytes[i] != 0) return false;
-  }
-  return true;
-}
-
 // Copies a struct that starts with its size, as compiled by the caller. Fields that an older caller
 // lacks are zero, as are all if `from` is null. Returns nullopt if the size is invalid, or if a
 // newer caller has set a field that this version does not know.
 template <class Struct>
 std::optional<Struct> read_struct(const Struct* from) {
   Struct out{};
-  if (from && !copy_versioned_struct(from, sizeof from->size, out)) return std::nullopt;
+  if (!from) return out;
+  if (from->size < sizeof from->size) return std::nullopt;
+  std::memcpy(&out, from, std::min(from->size, sizeof out));
+  const auto* bytes = reinterpret_cast<const unsigned char*>(from);
+  for (std::size_t i = sizeof out; i < from->size; ++i) {
+    if (bytes[i] != 0) return std::nullopt;
+  }
   return out;
 }
 

@@ -189,7 +189,7 @@ int64_t ginnel_next_deadline_ms(const ginnel_node* node) {
 
 int ginnel_poll(ginnel_node* node, int64_t wait_ms, ginnel_error* error) {
   return call(node, error, [&] {
-    return node->node.poll(std::chrono::steady_clock::now() + to_timeout(wait_ms));
+    return node->node.poll({.until = std::chrono::steady_clock::now() + to_timeout(wait_ms)});
   });
 }
 

@@ -69,10 +69,9 @@ using namespace ginnel::c;
 extern "C" {
 
 ginnel_future* ginnel_outbox_open(ginnel_node* node, const ginnel_outbox_options* options) {
-  ginnel_outbox_options known{};
+  const auto from = read_struct(options);
   return start_future(
-      node && (!options || copy_versioned_struct(options, sizeof known.size, known)),
-      [&] { return node->node.open_outbox(to_outbox_options(known)); },
+      node && from, [&] { return node->node.open_outbox(to_outbox_options(*from)); },
       [](ResultView& view, ginnel::Outbox& outbox) {
         view.outbox = new ginnel_outbox{std::move(outbox)};
       });

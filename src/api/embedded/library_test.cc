@@ -124,7 +124,7 @@ TEST_P(Library, DestroyingNodeInHandlerStopsOtherHandlers) {
   sent = true;
   sent.notify_one();
   if (GetParam() == Loop::kExternal) {
-    while (!destroyed) (void)node.poll(std::chrono::steady_clock::now() + 1ms);
+    while (!destroyed) (void)node.poll({.until = std::chrono::steady_clock::now() + 1ms});
   }
   while (!destroyed) std::this_thread::sleep_for(1ms);
   // The state directory is unlocked once the background close completes.

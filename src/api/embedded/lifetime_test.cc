@@ -23,7 +23,7 @@ class RandomApplication {
   void run(int callbacks) {
     while (callbacks_ < callbacks) {
       act();
-      node_->poll(std::chrono::steady_clock::now() + 200us).value();
+      node_->poll({.until = std::chrono::steady_clock::now() + 200us}).value();
     }
   }
   void destroy_node_inside(OuterCall call) {
@@ -36,7 +36,9 @@ class RandomApplication {
       node_.reset();
     });
     switch (call) {
-      case OuterCall::kPoll: (void)node_->poll(std::chrono::steady_clock::now() + 1h); break;
+      case OuterCall::kPoll:
+        (void)node_->poll({.until = std::chrono::steady_clock::now() + 1h});
+        break;
       case OuterCall::kRun: node_->run(); break;
       case OuterCall::kFlush: EXPECT_FALSE(node_->flush(1h).get()); break;
       case OuterCall::kDrain: EXPECT_FALSE(node_->drain(1h).get()); break;

@@ -37,7 +37,7 @@ class Library : public ::testing::TestWithParam<Loop> {
     while (!condition()) {
       if (GetParam() == Loop::kManaged) std::this_thread::sleep_for(1ms);
       if (GetParam() == Loop::kExternal)
-        node_->poll(std::chrono::steady_clock::now() + 1ms).value();
+        node_->poll({.until = std::chrono::steady_clock::now() + 1ms}).value();
     }
   }
   // Sends a message to the node itself, and runs `work` in the handler that receives it.
