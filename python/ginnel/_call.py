@@ -126,7 +126,10 @@ class GinnelError(Exception):
 
 
 class GinnelTimeoutError(GinnelError, TimeoutError):
-    """A `GinnelError` with `Code.TIMEOUT`. It is also a `TimeoutError`, and therefore an `asyncio.TimeoutError`."""
+    """A `GinnelError` that is also a `TimeoutError`, and therefore an `asyncio.TimeoutError`.
+
+    Every error with `Code.TIMEOUT` is one, as is the failure of `Node.wait_online()`.
+    """
 
 
 class ApplicationError(Exception):

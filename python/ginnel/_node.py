@@ -13,9 +13,9 @@ from typing import Any
 
 from . import _native, _socket, _types
 from ._admin import Admin
-from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, Handler, Headers, LogHandler,
-                    StrPath, c_callback, c_string, check_in_slices, decode, get_string, log_callback, milliseconds,
-                    new_struct, reject_async, retired_callbacks, to_bytes, to_string_array, with_headers)
+from ._call import (SLICE_SECONDS, ApplicationError, CFunction, Code, Data, GinnelError, GinnelTimeoutError, Handler,
+                    Headers, LogHandler, StrPath, c_callback, c_string, check_in_slices, decode, get_string, log_callback,
+                    milliseconds, new_struct, reject_async, retired_callbacks, to_bytes, to_string_array, with_headers)
 from ._diagnostics import Diagnostics
 from ._future import Future, ThreadFuture, blocking, to_none
 from ._gossip import Gossip
@@ -228,9 +228,18 @@ class Node(NodeHandle):
 
     @blocking
     def wait_online(self, timeout: float | None = None) -> Future[bool]:
-        """Returns True once the node has registered with a hub, or False on timeout."""
-        return Future(lib.ginnel_wait_online(self._checked_handle(), milliseconds(timeout)),
-                      lambda result: not result.error, lambda error: error.code not in (Code.CLOSED, Code.CANCELLED))
+        """Returns True once the node has registered with a hub.
+
+        After `timeout`, raises a `GinnelTimeoutError` whose code is the reason, such as `Code.HUB_UNREACHABLE`.
+        """
+
+        def finish(result: Any) -> bool:
+            if result.error:
+                raise GinnelTimeoutError._from_c(result.error[0])
+            return True
+
+        return Future(lib.ginnel_wait_online(self._checked_handle(), milliseconds(timeout)), finish,
+                      lambda error: error.code not in (Code.CLOSED, Code.CANCELLED))
 
     @blocking
     def wait_visible(self, timeout: float | None = None) -> Future[None]:

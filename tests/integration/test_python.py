@@ -88,6 +88,17 @@ def test_timeouts_are_timeout_errors(api, origin, peer, run_async):
         assert str(error).startswith(f"{error.text} [E_TIMEOUT]")
 
 
+def test_waits_without_a_hub_time_out(api, workdir):
+    with api.Node.create("gone", f"{workdir}/gone", ANY_PORT) as hub:
+        api.Node.join(hub.admin().invite(), "alone", f"{workdir}/alone").close()
+    with api.Node.open(dir=f"{workdir}/alone") as node:
+        with pytest.raises(TimeoutError) as caught:
+            node.wait_online(0.05)
+        assert caught.value.code == api.Code.HUB_UNREACHABLE
+        with pytest.raises(TimeoutError, match="this node is offline"):
+            node.wait_visible(0.05)
+
+
 def test_queries_and_endpoints(origin, peer, run_async):
     async def upper(query):
         await asyncio.sleep(0)

@@ -7,6 +7,7 @@
 
 test_blocking_calls.py runs this in a separate process, because it raises SIGINT and forks.
 """
+import contextlib
 import os
 import queue
 import signal
@@ -72,7 +73,8 @@ def returns_or_raises(ginnel, name, call, code):
 
 
 def waits_for_results(ginnel, node):
-    node.wait_online(0.05)
+    with contextlib.suppress(TimeoutError):
+        node.wait_online(0.05)
     codes = [failed.error.code for failed in node.send_acked("nobody", "x", "x", 0.05)]
     for call in (lambda: node.request("nobody", "x", "x", 0.05), lambda: node.open_stream("nobody", "x", 0.05)):
         try:
