@@ -296,6 +296,27 @@ TEST_F(DurableJobs, JobThatExceedsTheLongestRunningTimeGoesElsewhere) {
   EXPECT_EQ(jobs_[0].delivery_count, 2u);
 }
 
+TEST_F(DurableJobs, HungConsumerKeepsNoJobsFromTheBusyOnes) {
+  add_consumer("a", {.max_running_time = 10s}).duration = kForever;
+  add_consumer("b");
+  run_for(3s);
+  send(p_, 100, 1s);
+  run_for(80s);
+  for (std::size_t i = 0; i < 50; ++i) EXPECT_GT(jobs_[i].runs, 0) << i;
+  EXPECT_TRUE(finish_within(30s));
+}
+
+TEST_F(DurableJobs, ConsumersThatAreSlowToConnectGetJobs) {
+  add_consumer("a");
+  run_for(3s);
+  send(p_, 1, 1h);
+  run_for(1s);
+  rtt_ = 700ms;
+  for (const char* name : {"b", "c"}) add_consumer(name, {.concurrency = 4});
+  send(p_, 8, 1h);
+  EXPECT_TRUE(run_until([&] { return running_.size() == 9; }, 15s));
+}
+
 class RandomJobs : public DurableJobs, public ::testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomJobs, ::testing::Range(0, sweep_size(2, 24)));
 

@@ -24,14 +24,16 @@ constexpr Nanoseconds kRunningTimeCounted = 30s;
 
 // --- Delivery
 
-bool Distributor::is_frozen(const Subscriber& subscriber) const {
-  return clients_.at(subscriber.client).unanswered_probes > kUnansweredProbesMax;
+// Its program is frozen, or all of its slots hold handlers that have hung.
+bool Distributor::is_stuck(const Subscriber& subscriber) const {
+  return clients_.at(subscriber.client).unanswered_probes > kUnansweredProbesMax ||
+         subscriber.overdue_jobs >= subscriber.concurrency;
 }
 
-// Removes the frozen consumers, and the ejected ones unless there are no others.
+// Removes the stuck consumers, and the ejected ones unless there are no others.
 void Distributor::keep_usable(Instant now, const node::Flow& flow,
                               std::vector<Subscriber*>& consumers) const {
-  std::erase_if(consumers, [&](const Subscriber* consumer) { return is_frozen(*consumer); });
+  std::erase_if(consumers, [&](const Subscriber* consumer) { return is_stuck(*consumer); });
   const auto is_out = [&](const Subscriber* consumer) {
     return selector_.is_ejected(now, flow.key, consumer->serial);
   };
@@ -42,7 +44,7 @@ void Distributor::keep_usable(Instant now, const node::Flow& flow,
 bool Distributor::narrow_for_job(Instant now, const node::IncomingRecord& job,
                                  std::vector<Subscriber*>& consumers) const {
   if (!job.is_to_any())
-    return std::ranges::none_of(consumers, [&](const auto* each) { return is_frozen(*each); });
+    return std::ranges::none_of(consumers, [&](const auto* each) { return is_stuck(*each); });
   keep_usable(now, job.flow, consumers);
   const auto wait = [](const Subscriber* consumer) {
     if (consumer->open_jobs < consumer->concurrency) return 0ns;
@@ -78,6 +80,7 @@ void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& de
   if (it == subscribers.end() || it->second.open_jobs == 0) return;
   Subscriber& consumer = it->second;
   --consumer.open_jobs;
+  if (delivery.is_overdue) --consumer.overdue_jobs;
   // A recalled job has waited behind a long one, so the average no longer predicts anything.
   if (delivery.open->is_recalled && command.outcome == Settle::Outcome::kDeclined)
     consumer.running_time.reset();
@@ -106,6 +109,22 @@ void Distributor::abandon_job(Instant now, ClientId client, std::uint64_t delive
   core_.receiver().reject(open.record, code);
   if (!open.has_started)
     notify_(client, Recall{held.subscription, open.record.flow.peer, delivery});
+}
+
+void Distributor::time_out_job(Instant now, ClientId client, std::uint64_t delivery) {
+  abandon_job(now, client, delivery, NackCode::kTimedOut);
+  Client& state = clients_.at(client);
+  OpenDelivery& overdue = state.deliveries.at(delivery);
+  const auto consumer = state.subscribers.find(overdue.subscription);
+  if (consumer == state.subscribers.end()) return;
+  overdue.is_overdue = true;
+  if (++consumer->second.overdue_jobs < consumer->second.concurrency) return;
+  // The jobs that are queued behind the hung handlers would never start, and so never time out.
+  for (const auto& [number, held] : state.deliveries) {
+    if (held.subscription != overdue.subscription || !held.is_job() || held.is_overdue) continue;
+    held.open->is_recalled = true;
+    notify_(client, Recall{held.subscription, held.open->record.flow.peer, number});
+  }
 }
 
 void Distributor::begin(Instant now, ClientId client, std::uint64_t delivery) {
@@ -240,7 +259,7 @@ void Distributor::report_jobs(Instant now) {
 
 void Distributor::handle_job_alarm(Instant now) {
   while (const auto job = job_deadlines_.take_expired(now))
-    abandon_job(now, job->first, job->second, NackCode::kTimedOut);
+    time_out_job(now, job->first, job->second);
   if (report_at_ && *report_at_ <= now) report_jobs(now);
   if (grant_at_ && *grant_at_ <= now) grant_credit(now);
   if (job_flows_.empty()) report_at_.reset();

@@ -52,8 +52,9 @@ class Distributor {
     std::uint64_t missed = 0;  // not yet reported
     std::uint32_t concurrency = 1;
     Nanoseconds max_running_time = {};
-    std::size_t open_jobs = 0;                     // durable messages, running or waiting
-    std::optional<Nanoseconds> running_time = {};  // their moving average
+    std::size_t open_jobs = 0;     // durable messages, running or waiting
+    std::size_t overdue_jobs = 0;  // those of them that have exceeded max_running_time
+    std::optional<Nanoseconds> running_time = {};  // a moving average
   };
   struct Subscribers {
     std::vector<Subscriber*> consumers, observers;
@@ -76,6 +77,7 @@ class Distributor {
     std::uint64_t subscription = 0;
     bool is_to_observer = false;
     Nanoseconds max_running_time = {};  // zero once its timer has started
+    bool is_overdue = false;
     bool is_job() const { return !is_to_observer && open->record.durable; }
   };
   struct Client {
@@ -131,7 +133,7 @@ class Distributor {
   void finish_observed(Instant now, const OpenRecord& open);
   void send_ack(Instant now, const OpenRecord& open);
 
-  bool is_frozen(const Subscriber& subscriber) const;
+  bool is_stuck(const Subscriber& subscriber) const;
   void keep_usable(Instant now, const node::Flow& flow, std::vector<Subscriber*>& consumers) const;
   bool narrow_for_job(Instant now, const node::IncomingRecord& job,
                       std::vector<Subscriber*>& consumers) const;
@@ -142,6 +144,7 @@ class Distributor {
                   const node::IncomingRecord& job);
   void abandon_job(Instant now, ClientId client, std::uint64_t delivery,
                    wire::MessageNack::Code code);
+  void time_out_job(Instant now, ClientId client, std::uint64_t delivery);
   void recall(const node::JobRecalled& request);
   void grant_soon(Instant now);
   node::JobCredit credit_of(Instant now, const node::Flow& flow, const JobFlow& state,

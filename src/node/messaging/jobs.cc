@@ -83,9 +83,8 @@ void MessageSender::prefer_healthy(Instant now, const Record& job, Consumers& co
   prefer(consumers, [&](const ChannelDirectory::Listener& node) {
     const Session* session = find(node.id);
     const bool is_ready = node.id == self_.id || (session && session->is_ready());
-    if (job.needs_ready_peer && !is_ready) return false;
-    if (node.is_suspect || subscriptions_.assess(now, node).liveness != Liveness::kAlive)
-      return false;
+    if ((job.needs_ready_peer || node.is_suspect) && !is_ready) return false;
+    if (subscriptions_.assess(now, node).liveness != Liveness::kAlive) return false;
     return !subscriptions_.selector().is_ejected(now, job.key(), node.id);
   });
 }
@@ -107,7 +106,9 @@ bool MessageSender::has_older_waiting_job(const Record& job) const {
 
 void MessageSender::wait_for_credit(Instant now, Record& job) {
   table_.set_state(job, State::kDetached);
+  // Otherwise it would hold back the jobs behind it from the consumers that it avoids.
   job.rejected_by.clear();
+  job.needs_ready_peer = false;
   waiting_jobs_[{job.peer_text, job.channel}].insert(job.id);
   timers_.set(job.id, job.deadline);
   check_later(now);
