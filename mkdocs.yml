@@ -40,6 +40,7 @@ nav:
       - guides/messages.md
       - guides/library.md
       - guides/sockets.md
+      - guides/go.md
       - guides/job-queue.md
       - guides/testing.md
       - guides/kv.md

@@ -56,7 +56,7 @@ if(NOT GINNEL_WITH_ETCD)
   set(options_kv_admin -k "not etcd")
 endif()
 if(GINNEL_SANITIZE)
-  list(REMOVE_ITEM modules readme)  # installs the library and compiles ordinary programs against it
+  list(REMOVE_ITEM modules go readme)  # these compile ordinary programs against the library
   # UBSan reads a vptr through a pipe, and reports it as invalid if no descriptor is left.
   set(options_gossip -k "not test_file_descriptor_exhaustion")
   set(options_port_forward -k "not test_a_connection_waits_for_descriptors")
@@ -75,7 +75,7 @@ if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # that guide needs the module i
     --deselect integration/test_guides.py::test_pytest_fixture)
 endif()
 if(NOT TARGET ginnel_python)
-  list(REMOVE_ITEM modules authority blocking_calls examples headers invariant job_queue kv_history kv_python
+  list(REMOVE_ITEM modules authority blocking_calls examples go headers invariant job_queue kv_history kv_python
     large_network outbox policy python readme sockets telemetry)
 endif()
 
@@ -94,6 +94,7 @@ set(options_host_network TIMEOUT 900 PROPERTIES COST 1000)
 set(options_invariant TIMEOUT 900 ${quiet} COST 1000)
 set(options_invariant_sim TIMEOUT 900 PROPERTIES PROCESSORS 2)
 set(options_fleet_benchmark TIMEOUT 600)
+set(options_go TIMEOUT 900 PROPERTIES COST 1000)
 set(options_readme TIMEOUT 600)
 set(options_uplinks TIMEOUT 900 PROPERTIES COST 1000)
 list(APPEND options_kv_history TIMEOUT 600 PROPERTIES COST 1000)

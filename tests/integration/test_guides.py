@@ -25,7 +25,7 @@ REQUIRED_PROGRAMS = {
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide must define a lab and contain runnable blocks.
-NOT_RUNNABLE = {"container", "durable-send", "etcd", "gossip", "install", "job-queue", "library", "testing"}
+NOT_RUNNABLE = {"container", "durable-send", "etcd", "go", "gossip", "install", "job-queue", "library", "testing"}
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
           for path in sorted(SOURCE_DIR.glob("docs/guides/*.md")) if path.stem not in NOT_RUNNABLE]
 

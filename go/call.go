@@ -1,0 +1,149 @@
+package ginnel
+
+// #cgo pkg-config: ginnel
+// #include "bridge.h"
+import "C"
+
+import (
+	"context"
+	"strings"
+	"time"
+	"unsafe"
+)
+
+// arguments owns the C copies of a call's arguments.
+type arguments struct {
+	memory []unsafe.Pointer
+	err    error // set if an argument cannot be represented in C
+}
+
+func (a *arguments) text(s string) *C.char {
+	// C would cut the string short, and so address another peer or channel.
+	if strings.IndexByte(s, 0) >= 0 {
+		a.err = &Error{Code: ErrUsage, Text: "a string contains a NUL byte"}
+	}
+	copied := C.CString(s)
+	a.memory = append(a.memory, unsafe.Pointer(copied))
+	return copied
+}
+
+// pairs returns name, value, ..., NULL, or nil for an empty map.
+func (a *arguments) pairs(values map[string]string) **C.char {
+	if len(values) == 0 {
+		return nil
+	}
+	count := 2*len(values) + 1
+	first := (**C.char)(C.malloc(C.size_t(count) * C.size_t(unsafe.Sizeof((*C.char)(nil)))))
+	a.memory = append(a.memory, unsafe.Pointer(first))
+	// The garbage collector must not see the uninitialized memory as pointers.
+	list := unsafe.Slice((*uintptr)(unsafe.Pointer(first)), count)[:0]
+	for name, value := range values {
+		list = append(list, uintptr(unsafe.Pointer(a.text(name))), uintptr(unsafe.Pointer(a.text(value))))
+	}
+	list[:count][count-1] = 0
+	return first
+}
+
+func (a *arguments) free() {
+	for _, pointer := range a.memory {
+		C.free(pointer)
+	}
+}
+
+// fromPairs is the inverse of arguments.pairs.
+func fromPairs(list **C.char) map[string]string {
+	var values map[string]string
+	for list != nil && *list != nil {
+		if values == nil {
+			values = map[string]string{}
+		}
+		entries := unsafe.Slice(list, 3)
+		values[C.GoString(entries[0])] = C.GoString(entries[1])
+		list = &entries[2]
+	}
+	return values
+}
+
+func address(data []byte) unsafe.Pointer {
+	if len(data) == 0 {
+		return nil
+	}
+	return unsafe.Pointer(&data[0])
+}
+
+func flag(value bool) C.int {
+	if value {
+		return 1
+	}
+	return 0
+}
+
+func milliseconds(duration time.Duration) C.int64_t {
+	count := duration.Milliseconds()
+	if duration%time.Millisecond > 0 {
+		count++
+	}
+	return C.int64_t(count)
+}
+
+// timeout returns the time until the deadline, or -1, which the library takes for no limit.
+func timeout(ctx context.Context) C.int64_t {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return -1
+	}
+	if left := time.Until(deadline); left > 0 {
+		return milliseconds(left)
+	}
+	return 0
+}
+
+// A call's own timeout says why it failed, which a cancellation cannot. After the deadline, the
+// call therefore gets this long to end by itself.
+const deadlineGrace = 100 * time.Millisecond
+
+// await waits for a future without occupying a thread, and frees it. If the call has succeeded,
+// even after ctx has ended, it passes the result to take, which may be nil.
+func await(ctx context.Context, future *C.ginnel_future, take func(*C.ginnel_result)) error {
+	results := make(chan *C.ginnel_result, 1)
+	done := newCallback(func(result unsafe.Pointer) { results <- (*C.ginnel_result)(result) })
+	defer done.release()
+	defer C.ginnel_future_free(future)
+	C.go_then(future, done.handle())
+
+	var result *C.ginnel_result
+	select {
+	case result = <-results:
+	case <-ctx.Done():
+		if ctx.Err() == context.DeadlineExceeded {
+			select {
+			case result = <-results:
+			case <-time.After(deadlineGrace):
+			}
+		}
+		if result == nil {
+			C.ginnel_future_cancel(future)
+			result = <-results
+		}
+	}
+	if result.error == nil {
+		if take != nil {
+			take(result)
+		}
+		return nil
+	}
+	if Code(result.error.code) == ErrCanceled && ctx.Err() != nil {
+		return contextError(ctx)
+	}
+	return fromError(result.error)
+}
+
+// check runs a function that reports its failure in a ginnel_error.
+func check(call func(*C.ginnel_error)) error {
+	failure := C.ginnel_error{size: C.sizeof_ginnel_error}
+	call(&failure)
+	if failure.code == C.GINNEL_OK {
+		return nil
+	}
+	return fromError(&failure)
+}

@@ -1,0 +1,137 @@
+package ginnel
+
+// #include "bridge.h"
+import "C"
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"unsafe"
+)
+
+// Addr is a port of a node. It implements net.Addr.
+type Addr struct {
+	Peer string // the node's Id
+	Port uint16
+}
+
+// Network returns "ginnel".
+func (a Addr) Network() string { return "ginnel" }
+
+// String returns an address for DialContext.
+func (a Addr) String() string { return fmt.Sprintf("%s:%d", a.Peer, a.Port) }
+
+type listener struct {
+	net.Listener
+	lifetime *Subscription
+	addr     Addr
+}
+
+func (l *listener) Addr() net.Addr { return l.addr }
+
+func (l *listener) Close() error { return l.lifetime.Close() }
+
+// Listen accepts the members' TCP connections to a port of this node, under the access rule
+// tcp/PORT. It opens no port of the host. Closing the node closes the listener.
+//
+// The connections are Unix sockets, which cannot be reset. A truncated one reaches io.EOF, after
+// which WhoIs fails for it.
+func (n *Node) Listen(port uint16) (net.Listener, error) {
+	var fd C.int
+	s, err := n.subscribe(0, func(node *C.ginnel_node, failure *C.ginnel_error) *C.ginnel_subscription {
+		return C.ginnel_listen(node, C.uint16_t(port), &fd, nil, failure)
+	})
+	if err != nil {
+		return nil, err
+	}
+	file := os.NewFile(uintptr(fd), "ginnel listener")
+	defer file.Close()
+	socket, err := net.FileListener(file)
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	l := &listener{Listener: socket, addr: Addr{n.id, port}}
+	l.lifetime = n.newSubscription(func() {
+		s.Close()
+		socket.Close()
+	})
+	return l, nil
+}
+
+type conn struct {
+	*net.TCPConn
+	remote Addr
+}
+
+func (c *conn) RemoteAddr() net.Addr { return c.remote }
+
+// DialContext connects to "PEER:PORT", and fits http.Transport. The network is "tcp", "tcp4", "tcp6"
+// or "ginnel". The connection's RemoteAddr is an Addr with the node that was reached. It has
+// CloseWrite, and fails with ECONNRESET if it is truncated.
+func (n *Node) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	// Not net.SplitHostPort, which rejects the colon in "@any:role=web".
+	colon := strings.LastIndexByte(address, ':')
+	port, err := strconv.ParseUint(address[colon+1:], 10, 16)
+	isTCP := network == "tcp" || network == "tcp4" || network == "tcp6" || network == "ginnel"
+	if colon < 0 || err != nil || !isTCP {
+		return nil, &Error{Code: ErrUsage, Text: fmt.Sprintf("cannot dial %s %q: expected tcp and PEER:PORT", network, address)}
+	}
+	var a arguments
+	defer a.free()
+	peer := a.text(strings.Trim(address[:colon], "[]"))
+	if a.err != nil {
+		return nil, a.err
+	}
+	var file *os.File
+	remote := Addr{Port: uint16(port)}
+	take := func(result *C.ginnel_result) {
+		file, remote.Peer = os.NewFile(uintptr(result.fd), "ginnel connection"), C.GoString(result.text)
+	}
+	err = n.call(ctx, take, func(node *C.ginnel_node) *C.ginnel_future {
+		return C.ginnel_dial(node, peer, C.uint16_t(port), timeout(ctx))
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	socket, err := net.FileConn(file)
+	if err != nil {
+		return nil, err
+	}
+	return &conn{socket.(*net.TCPConn), remote}, nil
+}
+
+// Identity is who a peer is, according to its certificate and the network's admins.
+type Identity struct {
+	ID    string
+	Name  string            // empty unless the access rules accept it as the peer's
+	Tags  map[string]string // ACL tags, which the peer cannot set itself
+	Owner string            // empty if the node has none
+}
+
+// WhoIs returns the peer behind a connection from Listen, given its RemoteAddr().String() or an
+// http.Request's RemoteAddr. It fails with ErrUnknownPeer for any other address.
+//
+// The server must listen on no other Unix socket, whose clients could choose that address.
+func (n *Node) WhoIs(remoteAddr string) (identity Identity, err error) {
+	var a arguments
+	defer a.free()
+	name := a.text(remoteAddr)
+	if a.err != nil {
+		return identity, a.err
+	}
+	take := newCallback(func(argument unsafe.Pointer) {
+		peer := (*C.ginnel_identity)(argument)
+		identity = Identity{C.GoString(peer.id), C.GoString(peer.name), fromPairs(peer.tags), C.GoString(peer.owner)}
+	})
+	defer take.release()
+	err = n.check(func(node *C.ginnel_node, failure *C.ginnel_error) {
+		C.go_whois(node, name, take.handle(), failure)
+	})
+	return identity, err
+}
