@@ -96,7 +96,9 @@ void warn_if_served(Context& context, const Arguments& arguments, const std::str
   if (!response || !response->served) return;
   print_note(context, arguments,
              "another `ginnel " + arguments.command + "` on this node is already receiving " +
-                 std::string(what) + "; this one takes over when it exits");
+                 std::string(what) +
+                 (channel == "ginnel.files" ? "; this one takes over when it exits"
+                                            : "; they take turns"));
 }
 
 std::string sanitize_text(const Context& context, std::string_view text) {

@@ -98,6 +98,8 @@ std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string
   const auto is_other = [&](const auto& one) { return unprivileged_.contains(one.member.client); };
   if (port && !std::ranges::all_of(candidates, is_other)) std::erase_if(candidates, is_other);
   if (candidates.empty()) return std::nullopt;
+  // Receivers of files are not interchangeable: a resumed transfer must find its partial file.
+  if (channel == "ginnel.files") return candidates.front().member;
   return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
       .member;
 }

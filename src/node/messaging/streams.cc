@@ -80,10 +80,11 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
   PendingOpen pending{
       std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
   if (is_any) {
-    // Only the caller sees that the server behind a port has refused it or is hung.
-    const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
-    for (const Id& listener : avoided) {
-      subscriptions_.selector().handle_failure(now, key, listener, Errc::kRefused,
+    // Only the caller sees that the server behind a port has refused it or is hung. The set grows
+    // with each further attempt, so only the first refusal is counted.
+    if (avoided.size() == 1) {
+      const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
+      subscriptions_.selector().handle_failure(now, key, *avoided.begin(), Errc::kRefused,
                                                subscriptions_.candidates(now, peer, key),
                                                &ChannelDirectory::Listener::id);
     }

@@ -11,9 +11,11 @@ constexpr Nanoseconds kConfirmationIntervalMin = 75ms;
 constexpr std::size_t kConfirmationRelaysMax = 2;
 // Packets that a peer sent before it died can arrive after the error, on a slower path.
 constexpr Nanoseconds kLastPacketsDelayMax = 600ms;
-// Refuted errors are ignored until they have paused for this long. A continuous forgery therefore
-// gets one confirmation, and not a new chance every second for all probes to be lost.
-constexpr Nanoseconds kRefutedErrorsPause = 30s;
+// Refuted errors are ignored until they pause. A continuous forgery therefore gets one
+// confirmation, and not a new chance every second for all probes to be lost. A stray error must not
+// hide a crash that follows, so a short pause is enough a few times.
+constexpr Nanoseconds kRefutedErrorsPause = 30s, kRefutedErrorsShortPause = 3s;
+constexpr int kShortPausesMax = 2;
 // For a new caller of a peer that was reported earlier. Linux sends one ICMP error per second.
 constexpr Nanoseconds kErrorRecheckInterval = 500ms;
 
@@ -52,6 +54,11 @@ void CrashDetector::handle_port_unreachable(Instant now, const Endpoint& to, Con
     forget(session->handle);
     by_endpoint_[to] = session->handle;
     report = &(reports_[session->handle] = {to, session->hello.peer_epoch(), now, now});
+  }
+  if (now >= report->last_error + kRefutedErrorsShortPause && is_refuted(*session, *report) &&
+      report->refutations < kShortPausesMax) {
+    *report = {report->endpoint,       report->epoch, now, now, Phase::kReported, {}, 0,
+               report->refutations + 1};
   }
   report->last_error = now;
   if (report->phase != Phase::kReported || !session->messages.awaits_peer) return;
@@ -109,7 +116,7 @@ void CrashDetector::advance(Instant now, Session& session, Report& report) {
   const wireguard::Route direct{kSocket, report.endpoint};
   if (report.phase == Phase::kReported) {
     if (!session.messages.awaits_peer) return;
-    if (messaging_.has_callers(session)) probe(now, session, direct);
+    if (messaging_.has_callers(session)) (void)probe(now, session, direct);
     return timers_.set(session.handle, now + kErrorRecheckInterval);
   }
   if (session.last_activity() >= report.last_round) report.unanswered_rounds = 0;
@@ -119,23 +126,26 @@ void CrashDetector::advance(Instant now, Session& session, Report& report) {
   }
   std::vector<path::Relay> relays = paths_.relays_of(session);
   relays.resize(std::min(relays.size(), kConfirmationRelaysMax));
-  probe(now, session, direct);
-  for (const path::Relay& relay : relays) probe(now, session, {relay.path, relay.endpoint});
-  ++report.unanswered_rounds;
+  (void)probe(now, session, direct);
+  bool is_complete = relays.empty();
+  for (const path::Relay& relay : relays)
+    is_complete |= probe(now, session, {relay.path, relay.endpoint});
+  if (is_complete) ++report.unanswered_rounds;
   report.last_round = now;
   timers_.set(session.handle, now + round_interval(session, relays));
 }
 
 // A PROBE is answered on the path on which it arrives. A PONG would take the peer's own route,
 // which may be the broken one.
-void CrashDetector::probe(Instant now, Session& session, const wireguard::Route& route) {
-  if (!relay_shaper_.may_probe(now, session, route)) return;
+bool CrashDetector::probe(Instant now, Session& session, const wireguard::Route& route) {
+  if (!relay_shaper_.may_probe(now, session, route)) return false;
   const path::Probe body{.transaction = session.hello.own_epoch(),
                          .sequence = ++last_sequence_,
                          .padding = path::ProbeResponse::kBytes - path::Probe::kFixedBytes};
   std::array<std::byte, 64> frame{};
   packets_.seal_and_send(now, session, route, {},
                          ConstBytes(frame).first(wire::write_frame(body, frame)));
+  return true;
 }
 
 // The rounds last for at least three RTTs of the slowest path. A relay is at most as far from the

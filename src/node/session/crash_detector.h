@@ -45,12 +45,14 @@ class CrashDetector : Component {
     Phase phase = Phase::kReported;
     Instant last_round = {};
     int unanswered_rounds = 0;
+    int refutations = 0;  // in this series of errors
   };
 
   Report* find_report(const Session& session);
   static bool is_refuted(const Session& session, const Report& report);
   void advance(Instant now, Session& session, Report& report);
-  void probe(Instant now, Session& session, const wireguard::Route& route);
+  // Returns false if a relay's rate limit forbids it.
+  bool probe(Instant now, Session& session, const wireguard::Route& route);
   Nanoseconds round_interval(const Session& session, std::span<const path::Relay> relays) const;
 
   const PathManager& paths_;

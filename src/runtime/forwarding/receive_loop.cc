@@ -19,8 +19,11 @@ ReceiveLoop::ReceiveLoop(const Dependencies& deps)
       injected_(kInjectedMax) {}
 
 void ReceiveLoop::run() {
-  while (!deps_.stop.load()) {
+  // Queued ICMP errors take buffer space from datagrams, so a loop that never waits reads them too.
+  constexpr std::size_t kBatchesPerErrorCheck = 256;
+  for (std::size_t batches = 1; !deps_.stop.load(); ++batches) {
     if (!process_batch()) wait();
+    if (batches % kBatchesPerErrorCheck == 0) read_errors();
   }
 }
 
@@ -121,7 +124,10 @@ void ReceiveLoop::wait() {
   if (due) timeout = io::to_timespec(std::clamp(*due - io::now(), 0ns, kWakeupDelayMax));
   ::ppoll(ready, std::size(ready), due ? &timeout : nullptr, nullptr);
   if (ready[0].revents != 0) deps_.wakeup.acknowledge();
-  if ((ready[1].revents & POLLERR) == 0) return;
+  if ((ready[1].revents & POLLERR) != 0) read_errors();
+}
+
+void ReceiveLoop::read_errors() {
   deps_.socket.read_errors([this](const Endpoint& to, ConstBytes quote) {
     ControlItem item;
     item.kind = ControlItem::Kind::kPortUnreachable;

@@ -59,6 +59,7 @@ class ReceiveLoop {
   void flush(Instant now);
   void write_tun();
   void wait();
+  void read_errors();
 
   Dependencies deps_;
   dataplane::Receiver receiver_;

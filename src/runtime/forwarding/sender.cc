@@ -28,9 +28,15 @@ void Sender::report(const io::SendFailure& failure) {
 }
 
 bool Sender::wait_writable() const {
+  // A queued ICMP error also ends the wait, and would do so again at once. Discarding it only
+  // delays the detection of a crash until the next one.
+  constexpr int kAttemptsMax = 8;
   pollfd ready{current_socket().fd(), POLLOUT, 0};
-  // A queued ICMP error also ends the wait, and would do so again at once.
-  return ::poll(&ready, 1, kSendTimeoutMs) == 1 && (ready.revents & POLLOUT) != 0;
+  for (int i = 0; i < kAttemptsMax && ::poll(&ready, 1, kSendTimeoutMs) == 1; ++i) {
+    if ((ready.revents & POLLOUT) != 0) return true;
+    current_socket().read_errors([](const Endpoint&, ConstBytes) {});
+  }
+  return false;
 }
 
 }  // namespace ginnel::forwarding

@@ -172,6 +172,15 @@ TEST_F(KilledPeer, ErrorsWithAGuessedQuoteAreIgnoredEvenDuringAnOutage) {
   EXPECT_FALSE(has_stream_failed());
 }
 
+TEST_F(KilledPeer, StrayErrorDoesNotHideALaterCrash) {
+  sends_errors_ = true;
+  run_for(2s);
+  sends_errors_ = false;
+  run_for(5s);
+  kill_bob();
+  EXPECT_TRUE(run_until(3s, [&] { return has_stream_failed(); }));
+}
+
 TEST_F(KilledPeer, ContinuousForgeryCostsOneConfirmation) {
   const auto traffic = [&] {
     (void)request("bob");
