@@ -4,6 +4,7 @@
 
 #include "base/internet.h"
 #include "daemon/daemon.h"
+#include "daemon/gateway/connection_count.h"
 #include "io/clock.h"
 #include "proto/wire/port_stream.h"
 
@@ -88,14 +89,18 @@ void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
   // With a TUN device, packets are no alternative, and the gateway has its own limit.
   const bool is_counted = daemon_.is_userspace();
   // Only the packet filter knows that an exit node's resolver needs no rule.
-  if (!peer ||
-      (is_counted && (to.port == kOverlayDnsPort || !quota_.has_capacity(peer->record.id))))
+  if (!peer || (is_counted && (to.port == kOverlayDnsPort ||
+                               !has_capacity(Pool::kPeers, peer->record.id, to.port))))
     return pipe->fail(gateway::kNoStream);
   const Id id = peer->record.id;
   const std::uint64_t call = daemon_.next_call_id();
-  if (is_counted) quota_.add(id);
-  opening_[call] = {std::move(pipe), id, address_of(daemon_.node().self(), to.address.is_v4()),
-                    to.address, is_counted};
+  opening_[call] = {std::move(pipe),
+                    id,
+                    address_of(daemon_.node().self(), to.address.is_v4()),
+                    to.address,
+                    is_counted ? Pool::kPeers : Pool::kNone,
+                    id,
+                    to.port};
   streams_.open(io::now(), call, id.text(), wire::PortChannel::to_address(to).text(),
                 gateway::Dialer::kAttemptTimeout);
 }
@@ -131,7 +136,6 @@ bool PortStreams::handle_opened(const node::StreamOpened& opened) {
   if (opened.stream) {
     add(*opened.stream, opening.mapped());
   } else {
-    if (opening.mapped().is_counted) quota_.remove(opening.mapped().peer);
     opening.mapped().pipe->fail(errno_of(opened.stream.error()));
   }
   return true;
@@ -143,7 +147,7 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
   const node::StreamId& id = incoming.id;
   if (!channel) return false;
   if (incoming.host) {
-    connect_for_program(id, {incoming.host->text(), channel->port});
+    connect_for_program(id, *incoming.host, channel->port);
     return true;
   }
   if (id.is_local || !channel->is_by_address()) return false;
@@ -155,13 +159,14 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
               id.peer,
               address_of(daemon_.node().self(), is_v4),
               peer ? address_of(peer->record, is_v4) : Address()};
-  if (!owns_addresses(entry) || !quota_.has_capacity(id.peer)) {
+  if (!owns_addresses(entry) || !has_capacity(Pool::kPeers, id.peer, channel->port)) {
     daemon_.node().count_drop(owns_addresses(entry) ? node::DropReason::kTableFull
                                                     : node::DropReason::kNoRoute);
     streams_.reject(id, wire::StreamReset::Code::kRejected);
   } else if (streams_.accept(id)) {
-    quota_.add(id.peer);
-    entry.is_counted = true;
+    entry.pool = Pool::kPeers;
+    entry.remote = id.peer;
+    entry.port = channel->port;
     entry.pipe = daemon_.tcp_gateway().accept_stream(
         {entry.own_address.text(), channel->port, entry.peer_address}, format_status);
     add(id, std::move(entry));
@@ -170,11 +175,29 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
 }
 
 // The program gets the same connection as from `ginnel nc`, which its role also permits.
-void PortStreams::connect_for_program(const node::StreamId& id, const gateway::Target& target) {
-  if (program_connections_ >= gateway::Gateway::kOutboundMax)
+void PortStreams::connect_for_program(const node::StreamId& id, const Id& host,
+                                      std::uint16_t port) {
+  if (!has_capacity(Pool::kPrograms, host, port))
     return streams_.reject(id, wire::StreamReset::Code::kRejected);
-  ++program_connections_;
-  add(id, {daemon_.tcp_gateway().accept_stream(target, format_status), id.peer});
+  add(id, {.pipe = daemon_.tcp_gateway().accept_stream({host.text(), port}, format_status),
+           .peer = id.peer,
+           .pool = Pool::kPrograms,
+           .remote = host,
+           .port = port});
+}
+
+bool PortStreams::has_capacity(Pool pool, const Id& remote, std::uint16_t port) const {
+  gateway::ConnectionCount count;
+  const auto count_entries = [&](const auto& entries) {
+    for (const auto& [key, entry] : entries) {
+      if (entry.pool == pool) count.add(entry.remote == remote, entry.port == port);
+    }
+  };
+  count_entries(opening_);
+  count_entries(entries_);
+  constexpr std::size_t kProgramsMax = gateway::Gateway::kOutboundMax;
+  return pool == Pool::kPrograms ? count.admits(kProgramsMax, kProgramsMax)
+                                 : count.admits(kStreamsMax, kStreamsPerPeerMax);
 }
 
 void PortStreams::add(const node::StreamId& id, Entry entry) {
@@ -203,8 +226,6 @@ bool PortStreams::advance(const node::StreamId& id) {
   if (is_done) {
     entry.pipe->control.waker = nullptr;
     streams_.release(id);
-    if (entry.is_counted) quota_.remove(entry.peer);
-    if (id.is_local && !id.locally_initiated) --program_connections_;
     entries_.erase(found);
   }
   return true;

@@ -30,19 +30,24 @@ class PortStreams {
   bool handle(const node::Event& event);
 
  private:
+  // The connections that share a limit. The gateway limits the others.
+  enum class Pool : std::uint8_t { kNone, kPeers, kPrograms };
   using State = gateway::StreamPipe::State;
   struct Entry {
     std::shared_ptr<gateway::StreamPipe> pipe;
     Id peer;
     Address own_address{}, peer_address{};  // unset for a local stream
-    bool is_counted = false;                // in quota_
-    bool is_finished = false;               // closed for writing
+    Pool pool = Pool::kNone;
+    Id remote{};  // for the limits: the node at the other end, and the port of the server
+    std::uint16_t port = 0;
+    bool is_finished = false;  // closed for writing
   };
 
+  bool has_capacity(Pool pool, const Id& remote, std::uint16_t port) const;
   bool owns_addresses(const Entry& entry) const;
   bool handle_opened(const node::StreamOpened& opened);
   bool handle_incoming(const node::StreamIncoming& incoming);
-  void connect_for_program(const node::StreamId& id, const gateway::Target& target);
+  void connect_for_program(const node::StreamId& id, const Id& host, std::uint16_t port);
   void add(const node::StreamId& id, Entry entry);
   bool advance(const node::StreamId& id);
   void receive(const node::StreamId& id, State& state);
@@ -52,8 +57,6 @@ class PortStreams {
   node::Streams& streams_;
   std::map<std::uint64_t, Entry> opening_;  // by call
   std::map<node::StreamId, Entry> entries_;
-  PerPeerQuota<Id> quota_{{.total = kStreamsMax, .per_owner = kStreamsPerPeerMax}};
-  std::size_t program_connections_ = 0;  // at most Gateway::kOutboundMax
 };
 
 }  // namespace ginnel::daemon

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 
+#include "daemon/gateway/connection_count.h"
 #include "daemon/gateway/tun_bridge.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
@@ -26,10 +27,7 @@ Result<std::unique_ptr<Gateway>, Error> Gateway::start(Options options) {
 }
 
 Gateway::Gateway(Options options, std::unique_ptr<io::EventLoop> loop)
-    : options_(std::move(options)),
-      loop_(std::move(loop)),
-      from_host_({.total = TcpStack::kFromHostMax, .per_owner = TcpStack::kFromHostPerAddressMax}) {
-}
+    : options_(std::move(options)), loop_(std::move(loop)) {}
 
 Gateway::~Gateway() { stop(); }
 
@@ -180,7 +178,7 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
 std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat format) {
   auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   loop_->post_unbounded([this, pipe, to = std::move(target), response = std::move(format)] {
-    add_session(to.source, pipe->make_connection(), to, response);
+    add_session(to.source, pipe->make_connection(), to, response).port = to.port;
   });
   return pipe;
 }
@@ -188,20 +186,26 @@ std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
 void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
   const Endpoint to{flow.local, flow.flow.local_port};
+  ConnectionCount count;
   if (options_.tun && !is_own(to.address)) {
-    if (!from_host_.has_capacity(to.address)) return drops_.count(Drop::kLimit);
-    from_host_.add(to.address);
-    add_session(std::nullopt, std::move(client), *dial_stream(std::nullopt, to)).destination =
-        to.address;
+    for (const auto& [id, other] : sessions_) {
+      if (other.destination) count.add(other.destination == to.address, other.port == to.port);
+    }
+    if (!count.admits(TcpStack::kFromHostMax, TcpStack::kFromHostPerAddressMax))
+      return drops_.count(Drop::kLimit);
+    Entry& entry = add_session(std::nullopt, std::move(client), *dial_stream(std::nullopt, to));
+    entry.destination = to.address;
+    entry.port = to.port;
     return;
   }
   const Address& source = flow.flow.remote.address;
-  const std::size_t outbound = count_sessions(std::nullopt) + from_host_.total_usage();
-  if (sessions_.size() - outbound >= TcpStack::kInboundMax ||
-      count_sessions(source) >= TcpStack::kInboundPerAddressMax)
+  for (const auto& [id, other] : sessions_) {
+    if (other.source) count.add(other.source == source, other.port == to.port);
+  }
+  if (!count.admits(TcpStack::kInboundMax, TcpStack::kInboundPerAddressMax))
     return drops_.count(Drop::kLimit);
   if (auto server = dial_served(source, to))
-    add_session(source, std::move(client), *std::move(server));
+    add_session(source, std::move(client), *std::move(server)).port = to.port;
 }
 
 template <class... Arguments>
@@ -232,7 +236,6 @@ void Gateway::advance_sessions() {
       loop_->set(entry.alarm, entry.session->next_timeout());
     } else {
       if (entry.session->has_invalid_request()) drops_.count(Drop::kProxyRequest);
-      if (entry.destination) from_host_.remove(*entry.destination);
       loop_->remove(entry.alarm);
       sessions_.erase(found);
     }

@@ -6,7 +6,6 @@
 #include <set>
 #include <thread>
 
-#include "base/per_peer_quota.h"
 #include "daemon/gateway/drops.h"
 #include "daemon/gateway/packet_filter.h"
 #include "daemon/gateway/session.h"
@@ -72,6 +71,7 @@ class Gateway final : Overlay {
     std::optional<Address> source;  // set for inbound connections
     // Set if the stack has accepted a connection of this host in that node's place.
     std::optional<Address> destination{};
+    std::uint16_t port = 0;  // of the server, if there is a source or a destination
   };
 
   Gateway(Options options, std::unique_ptr<io::EventLoop> loop);
@@ -113,7 +113,6 @@ class Gateway final : Overlay {
   std::uint64_t next_id_ = 0;
   std::set<std::uint64_t> woken_;
   std::map<std::uint64_t, Entry> sessions_;
-  PerPeerQuota<Address> from_host_;  // counts those with a destination
 
   std::thread thread_;
 };

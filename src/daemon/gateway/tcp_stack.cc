@@ -7,6 +7,7 @@
 #include <lwip/priv/tcp_priv.h>
 
 #include "base/assert.h"
+#include "daemon/gateway/connection_count.h"
 #include "daemon/gateway/segment_guard.h"
 #include "daemon/gateway/stack_connection.h"
 #include "dataplane/checksum.h"
@@ -224,7 +225,8 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
 
 DialResult TcpStack::dial(const Address& local, const Flow& flow) {
   if (mode_ == Mode::kTransparent) {
-    if (quarantined_.contains(local) || !has_capacity(local)) return Fail(ENOBUFS);
+    if (quarantined_.contains(local) || !has_capacity(local, flow.remote.port))
+      return Fail(ENOBUFS);
   }
   const AssumedAddress assumed(*this, local);
   const Endpoint& to = flow.remote;
@@ -270,8 +272,10 @@ void TcpStack::accept(ConstBytes syn) {
 
 bool TcpStack::admit_from_host(const BoundFlow& flow) {
   const auto has_space = [&] {
-    const auto to_peer = std::ranges::count(from_host_, flow.local, &BoundFlow::local);
-    return from_host_.size() < kFromHostMax && to_peer < std::ptrdiff_t{kFromHostPerAddressMax};
+    ConnectionCount count;
+    for (const BoundFlow& other : from_host_)
+      count.add(other.local == flow.local, other.flow.local_port == flow.flow.local_port);
+    return count.admits(kFromHostMax, kFromHostPerAddressMax);
   };
   if (from_host_.contains(flow)) return true;
   if (!has_space()) forget_ended_flows();
@@ -383,18 +387,19 @@ bool TcpStack::admit(const Address& local, const Flow& flow) {
   if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, local, flow)) tcp_abort(previous);
   if (!listeners_.contains(flow.local_port)) return true;  // lwIP responds with a reset
   limit_time_wait();
-  return from_host_.contains({local, flow}) || has_capacity(peer_of(local, flow.remote.address));
+  return from_host_.contains({local, flow}) ||
+         has_capacity(peer_of(local, flow.remote.address), flow.local_port);
 }
 
-bool TcpStack::has_capacity(const Address& peer) {
-  std::size_t total = 0, from_address = 0;
+bool TcpStack::has_capacity(const Address& peer, std::uint16_t server_port) {
+  ConnectionCount count;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (mode_ == Mode::kHost && !pcb->listener) continue;
     if (from_host_.contains({from_lwip(pcb->local_ip), flow_of(*pcb)})) continue;
-    ++total;
-    if (peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer) ++from_address;
+    count.add(peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer,
+              pcb->local_port == server_port || pcb->remote_port == server_port);
   }
-  if (total < kInboundMax && from_address < kInboundPerAddressMax) return true;
+  if (count.admits(kInboundMax, kInboundPerAddressMax)) return true;
   drops_.count(Drop::kLimit);
   return false;
 }

@@ -96,7 +96,7 @@ class TcpStack {
   void assume_address(const Address& address);
   bool admit_from_host(const BoundFlow& flow);
   void forget_ended_flows();
-  bool has_capacity(const Address& peer);
+  bool has_capacity(const Address& peer, std::uint16_t server_port);
   bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
   bool try_input_whole(const dataplane::TunPacket& packet);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/testing/sweep.h"
+#include "daemon/gateway/connection_count.h"
 #include "daemon/gateway/testing/hostile_peer.h"
 #include "daemon/gateway/testing/stack_peer.h"
 
@@ -63,7 +64,15 @@ TEST_F(TcpStackTest, RefusesPortsThatAreNotServed) {
 TEST_F(TcpStackTest, LimitsHalfOpenConnectionsPerAddressAndInTotal) {
   for (std::uint8_t host = 2; host < 6; ++host)
     EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, host)), TcpStack::kInboundPerAddressMax);
-  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), 0u);
+  // The reserve is for the first connections to another port, or of another peer.
+  stack.set_listening_ports({Segment().to.port, 81});
+  EXPECT_TRUE(
+      exchange({.from = {Address::v4(10, 66, 0, 2), 999}, .to = {kOwnAddress, 81}, .flags = kSyn}));
+  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), ConnectionCount::kFirstConnections);
+  std::size_t reserved = 1 + ConnectionCount::kFirstConnections;
+  for (std::uint8_t host = 7; host < 20; ++host)
+    reserved += count_answered_syns(Address::v4(10, 66, 0, host));
+  EXPECT_EQ(reserved, ConnectionCount::kReserve);
   run_for(30s);
   EXPECT_FALSE(stack.needs_ticks());
   EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), TcpStack::kInboundPerAddressMax);
