@@ -339,7 +339,7 @@ class GINNEL_EXPORT Node {
   /// nodes with a stream handler in turn, and moves on if one refuses or is silent.
   ///
   /// Errors: kTimeout, kNotServed (no stream handler on this channel), kRefused (the peer is at its
-  /// limit), kLimit (this node is), kUnknownPeer, kWouldBlock (512 are being opened to this peer),
+  /// limit), kLimit (this node is), kUnknownPeer, kWouldBlock (too many are being opened at once),
   /// kUsage (invalid channel, or `peer` is this node), kDenied, kHubUnreachable (the listeners are
   /// unknown), kClosed.
   Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,

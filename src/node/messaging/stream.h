@@ -13,9 +13,8 @@ namespace ginnel::node {
 // Compatibility with 0.3: it stops acknowledging KCP streams, even those of messages, soon after
 // this many byte streams.
 inline constexpr std::size_t kLegacyStreamsMax = 256;
+// Shared fairly, so that an unresponsive target cannot starve the others.
 inline constexpr std::size_t kPendingOpensMax = 1024;
-// Prevents an unresponsive peer from starving the others.
-inline constexpr std::size_t kPendingOpensPerPeerMax = kPendingOpensMax / 2;
 
 // Unread data of failed streams. Data beyond this is dropped, so the reader gets the error sooner.
 inline constexpr std::size_t kSalvagedBytesMax = std::size_t{96} << 20;

@@ -66,14 +66,18 @@ Error stream_closed_error() { return {Errc::kClosed, "the stream was reset", ""}
 void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
                    Nanoseconds timeout, std::set<Id> avoided) {
   if (!wire::is_valid_channel(channel)) return emit(StreamOpened{call, Fail(bad_channel_error())});
-  const auto to_peer = std::ranges::count_if(
-      pending_opens_, [&](const auto& entry) { return entry.second.peer_text == peer; });
-  const bool peer_limit_reached = to_peer >= std::ptrdiff_t{kPendingOpensPerPeerMax};
-  if (peer_limit_reached || pending_opens_.size() >= kPendingOpensMax) {
-    const std::string target = peer_limit_reached ? " to " + std::string(peer) : "";
-    return emit(StreamOpened{
-        call, Fail(Error{Errc::kWouldBlock, "too many streams" + target + " are being opened",
-                         "wait for some to complete"})});
+  ShareUsage usage;
+  for (const auto& [other_call, other] : pending_opens_) {
+    const bool has_same_peer = other.peer_text == peer;
+    const bool has_same_channel = other.channel == channel;
+    if (has_same_peer) ++usage.of_peer;
+    if (has_same_channel) ++usage.of_port;
+    if (has_same_peer && has_same_channel) ++usage.of_peer_on_port;
+  }
+  if (pending_opens_.size() + left_for_others(usage) >= kPendingOpensMax) {
+    return emit(
+        StreamOpened{call, Fail(Error{Errc::kWouldBlock, "too many streams are being opened",
+                                      "wait for some to complete"})});
   }
   const bool is_any = is_any_target(peer);
   const Nanoseconds grace = is_any ? kStreamListenerGrace : config_.resolve_timeout;

@@ -34,7 +34,7 @@ class StreamsTest : public NodeTest {
                                                std::size_t count) {
     std::map<std::string, std::size_t> results;
     for (std::size_t left = count; left > 0;) {
-      std::size_t pending = std::min(left, kPendingOpensPerPeerMax);
+      std::size_t pending = std::min(left, kPendingOpensMax / 2);
       left -= pending;
       std::size_t next = from.events.size();
       for (std::size_t i = 0; i < pending; ++i)
@@ -354,6 +354,19 @@ TEST_F(StreamsTest, BusyPeerAndChannelLeaveStreamsForOthers) {
   EXPECT_TRUE(open_many(*alice_, "web", 250).contains("E_REFUSED"));
   EXPECT_EQ(open_many(*alice_, "health", 10), (Results{{"ok", 10}}));
   EXPECT_EQ(open_many(*carol, "logs", 10), (Results{{"ok", 10}}));
+}
+
+TEST_F(StreamsTest, UnservedChannelLeavesPendingOpensForOthers) {
+  serve_and_open();
+  run(3s);
+  for (std::size_t i = 0; i < kPendingOpensMax; ++i)
+    alice_->node->streams().open(wire_.now(), ++last_call_, "@any", "unserved", 1h);
+  alice_->node->streams().open(wire_.now(), 2, "@any", "logs", 1h);
+  ASSERT_TRUE(run(2s, [&] {
+    accept_all();
+    return opened(*alice_, 2) != nullptr;
+  }));
+  EXPECT_TRUE(opened(*alice_, 2)->stream);
 }
 
 TEST_F(StreamsTest, PausedStreamsDoNotBlockAnActiveOne) {
