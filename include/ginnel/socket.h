@@ -70,7 +70,7 @@ class GINNEL_EXPORT Socket {
 /// A Unix socket in a directory that only this user can enter.
 struct SocketPath {
   std::string path;  ///< The socket's file.
-  /// Canceling it stops new connections and removes the directory. Open connections continue.
+  /// Canceling it stops new connections and removes the file. Open connections continue.
   Subscription subscription;
 };
 
@@ -98,12 +98,11 @@ struct PeerIdentity {
 };
 
 /// Like Node::whois(), but needs no node, so it also works in the workers of a server that forks.
-/// It asks the node's process, which must belong to the same user, and waits for up to 5 s. It
-/// fails once the subscription of Node::listen() is canceled. Thread-safe, but with
-/// Loop::kExternal, the thread that polls must use Node::whois().
+/// It asks the node's process, which must belong to the same user, and waits for up to 5 s.
+/// Thread-safe, but with Loop::kExternal, the thread that polls must use Node::whois().
 ///
-/// Errors: kUnknownPeer (the connection is not from a peer or was truncated, or the node did not
-/// answer), kUsage (on Windows).
+/// Errors: kUnknownPeer (the connection is not from a peer, or was truncated), kUnreachable (the
+/// node did not answer, or there is no descriptor to ask it), kUsage (on Windows).
 GINNEL_EXPORT Result<PeerIdentity, Error> whois(int accepted_socket);
 
 }  // namespace ginnel

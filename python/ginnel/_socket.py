@@ -37,7 +37,7 @@ class Identity(NamedTuple):
 class SocketPath(Subscription):
     """The file `path` of a Unix socket, in a directory that only this user can enter.
 
-    Canceling it stops new connections and removes the directory. Open connections continue.
+    Canceling it stops new connections and removes the file. Open connections continue.
     """
 
     def __init__(self, node: NodeHandle, handle: int, path: bytes) -> None:
@@ -97,8 +97,8 @@ def forward(node: NodeHandle, peer: str, port: int, timeout: float | None) -> So
 def whois(connection: _HasFileno | int) -> Identity:
     """Like `Node.whois()` for an accepted socket, but needs no node, so it also works in a forked worker.
 
-    It asks the node's process, which must belong to the same user, and fails once the port is withdrawn. With
-    `external=True`, the thread that polls must use `Node.whois()`.
+    It asks the node's process, which must belong to the same user, and fails with `Code.UNREACHABLE` if that
+    does not answer. With `external=True`, the thread that polls must use `Node.whois()`.
     """
     fd = connection if isinstance(connection, int) else connection.fileno()
     return collect(_native.IdentityFn, _to_identity, lib.ginnel_whois, None, fd)[0]

@@ -6,23 +6,26 @@ works in any number of worker processes of the node's user. It cannot be used wi
 from __future__ import annotations
 
 import importlib
+import os
 from collections.abc import Awaitable, Callable, Iterable, MutableMapping
+from http import HTTPStatus
 from typing import Any
 
-from ._call import GinnelError
+from ._call import Code, GinnelError
 from ._socket import Identity, ListeningSocket, whois
 
 __all__ = ["ASGIMiddleware", "WSGIMiddleware", "bind_gunicorn"]
 
 _KEY = "ginnel.peer"
-_REFUSAL = b"The connection is not from a Ginnel peer.\n"
+_REFUSALS = {HTTPStatus.FORBIDDEN: b"The connection is not from a Ginnel peer.\n",
+             HTTPStatus.SERVICE_UNAVAILABLE: b"The Ginnel node could not identify the connection.\n"}
 
 
 class ASGIMiddleware:
     """Sets `scope["ginnel.peer"]` to the caller's `Identity`, for HTTP and WebSocket requests under uvicorn.
 
     Wrap the whole application, outside any other middleware. A request that is not from a peer gets the status 403,
-    or the identity None if `required` is false.
+    or the identity None if `required` is false. If the node cannot be asked, the status is 503.
     """
 
     def __init__(self, app: Callable[..., Awaitable[None]], *, required: bool = True) -> None:
@@ -32,14 +35,15 @@ class ASGIMiddleware:
                        send: Callable[[Any], Awaitable[None]]) -> None:
         if scope["type"] not in ("http", "websocket"):
             return await self._app(scope, receive, send)
-        peer = _identify(_uvicorn_socket(receive))
-        if peer or not self._required:
+        peer, refusal = _identify(_uvicorn_socket(receive), self._required)
+        if not refusal:
             await self._app({**scope, _KEY: peer}, receive, send)
         elif scope["type"] == "websocket":
             await send({"type": "websocket.close"})  # the server answers the handshake with 403
         else:
-            await send({"type": "http.response.start", "status": 403, "headers": [(b"content-type", b"text/plain")]})
-            await send({"type": "http.response.body", "body": _REFUSAL})
+            await send({"type": "http.response.start", "status": refusal.value,
+                        "headers": [(b"content-type", b"text/plain")]})
+            await send({"type": "http.response.body", "body": _REFUSALS[refusal]})
 
 
 class WSGIMiddleware:
@@ -51,15 +55,17 @@ class WSGIMiddleware:
     def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
         if "gunicorn.socket" not in environ:
             raise RuntimeError("ginnel.web.WSGIMiddleware needs gunicorn")
-        environ[_KEY] = _identify(environ["gunicorn.socket"])
-        if environ[_KEY] or not self._required:
+        environ[_KEY], refusal = _identify(environ["gunicorn.socket"], self._required)
+        if not refusal:
             return self._app(environ, start_response)
-        start_response("403 Forbidden", [("Content-Type", "text/plain")])
-        return [_REFUSAL]
+        start_response(f"{refusal.value} {refusal.phrase}", [("Content-Type", "text/plain")])
+        return [_REFUSALS[refusal]]
 
 
 def bind_gunicorn(server: Any, listener: ListeningSocket) -> None:
     """Makes gunicorn serve the result of `Node.listen()` instead of its `bind` setting. Call it in `on_starting`."""
+    if server.cfg.uid != os.geteuid():
+        raise RuntimeError("gunicorn's workers must run as the node's user: start it as that user, without `user`")
     # Changing `bind` would not do: SIGHUP reads that setting again, and then closes the socket.
     create_sockets = importlib.import_module("gunicorn.sock").create_sockets
     server.LISTENERS = [*server.LISTENERS, *create_sockets(server.cfg, server.log, [listener.detach()])]
@@ -76,8 +82,12 @@ def _uvicorn_socket(receive: object) -> Any:
     return None if transport.is_closing() else transport.get_extra_info("socket")
 
 
-def _identify(connection: Any) -> Identity | None:
+def _identify(connection: Any, required: bool) -> tuple[Identity | None, HTTPStatus | None]:
+    """Returns the caller, and the status with which to refuse the request."""
     try:
-        return None if connection is None else whois(connection)
-    except GinnelError:
-        return None
+        if connection is not None:
+            return whois(connection), None
+    except GinnelError as error:
+        if error.code != Code.UNKNOWN_PEER:
+            return None, HTTPStatus.SERVICE_UNAVAILABLE
+    return None, HTTPStatus.FORBIDDEN if required else None

@@ -213,7 +213,19 @@ def test_whois_fails_closed(api, nodes):
         later = [stack.enter_context(end) for end in connect(client, server.name, listener)]
         assert later[1].getpeername() != address
         assert error_of(server.whois, address).startswith("E_UNKNOWN_PEER")
-    assert not os.path.exists(directory)
+    wait_for("the directory is removed", lambda: not os.path.exists(directory))
+
+
+def test_whois_outlasts_the_listener_and_tells_a_failure_from_a_stranger(api, nodes, connection):
+    (_, client), (_, accepted) = nodes, connection
+    assert not os.path.exists(accepted.getsockname()) and api.whois(accepted).name == client.name
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (3, limit[1]))
+    try:
+        error = error_of(api.whois, accepted)
+    finally:
+        resource.setrlimit(resource.RLIMIT_NOFILE, limit)
+    assert error.startswith("E_UNREACHABLE")
 
 
 def test_whois_believes_only_the_process_that_connected(api, nodes, shared_tmp):
@@ -278,7 +290,8 @@ def test_no_other_user_can_block_the_directory(nodes, shared_tmp, occupy):
         with connect_unix(forwarded.path), listener.accept()[0] as accepted:
             assert server.whois(accepted).name == client.name
         [parent] = {os.path.dirname(os.path.dirname(path)) for path in (listener.getsockname(), forwarded.path)}
-    assert parent not in taken and os.lstat(parent).st_mode == stat.S_IFDIR | 0o700 and not os.listdir(parent)
+    assert parent not in taken and os.lstat(parent).st_mode == stat.S_IFDIR | 0o700
+    wait_for("the directories are removed", lambda: not os.listdir(parent))
 
 
 def test_dial_says_why_it_failed(nodes):

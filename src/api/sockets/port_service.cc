@@ -89,6 +89,7 @@ void PortService::advance(std::uint64_t id) {
   const Id peer = stream->peer();
   if (error != 0) {
     quota_.remove(peer);
+    if (is_empty() && options_.on_empty) options_.on_empty();
     const std::string cause = io::errno_text(error == EINPROGRESS ? ETIMEDOUT : error);
     return reject(std::move(stream), status_of(error), options_.target + ": " + cause);
   }
@@ -104,6 +105,7 @@ void PortService::remove_bridge(std::uint64_t id) {
   if (ended_.size() > options_.identities_kept) ended_.pop_front();
   quota_.remove(stream.peer());
   bridges_.erase(id);
+  if (is_empty() && options_.on_empty) options_.on_empty();
 }
 
 // The server can accept a connection before this thread has seen it complete.

@@ -21,6 +21,7 @@ class PortService {
     std::function<bool(const Id&)> is_allowed;  // null allows all peers
     std::function<void(const Id&, const std::string& reason)> on_rejected;  // rate-limited
     std::size_t identities_kept = 0;                                        // of ended connections
+    std::function<void()> on_empty{};  // the last connection has ended; may be null
   };
 
   // `loop` must outlive the service.

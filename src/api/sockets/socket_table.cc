@@ -57,17 +57,25 @@ class SocketTable final : public Backend::Dependent {
   // A listen() or forward(). It is kept after its cancellation until its connections have ended.
   struct Entry {
     std::string directory;
-    std::optional<io::PrivateSocket> socket;  // until canceled
+    std::optional<io::PrivateSocket> socket;  // see remove_directory()
     std::optional<std::uint16_t> port{};      // of a listen()
     Subscription streams{};
     std::optional<PortService> service{};
     std::optional<WhoisResponder> whois{};
     std::optional<PortForwarder> forwarder{};
+    bool is_canceled = false;
 
-    void cancel() {
-      streams.cancel();
+    // A server that shuts down closes its listener first, and still asks who sent its last
+    // requests. The directory therefore stays until its connections have ended.
+    void remove_directory() {
       whois.reset();
       socket.reset();
+    }
+    void cancel() {
+      streams.cancel();
+      is_canceled = true;
+      if (socket) socket->remove_listener();
+      if (!service || service->is_empty()) remove_directory();
       // Clients in the backlog have connected, and may have written and left.
       if (forwarder && !forwarder->has_backlog()) forwarder->stop_listening();
     }
@@ -162,7 +170,7 @@ SocketPath SocketTable::path_of(const std::shared_ptr<Entry>& entry) const {
 
 Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
   constexpr std::size_t kIdentitiesKept = 1024;
-  if (std::ranges::any_of(entries_, [&](auto& e) { return e->socket && e->port == port; })) {
+  if (std::ranges::any_of(entries_, [&](auto& e) { return !e->is_canceled && e->port == port; })) {
     return Fail(Error{Errc::kPortBusy, "this node already listens on port " + std::to_string(port),
                       "cancel the subscription of the earlier listener"});
   }
@@ -181,8 +189,11 @@ Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
   const auto on_rejected = [this, port](const Id& peer, const std::string& reason) {
     executor_->warn("port " + std::to_string(port) + ": rejected " + peer.text() + ": " + reason);
   };
-  entry.service.emplace(
-      loop_, PortService::Options{connect, "the server", nullptr, on_rejected, kIdentitiesKept});
+  const auto on_empty = [&entry] {
+    if (entry.is_canceled) entry.remove_directory();
+  };
+  entry.service.emplace(loop_, PortService::Options{connect, "the server", nullptr, on_rejected,
+                                                    kIdentitiesKept, on_empty});
   entry.streams = client_.listen_on_io_thread(
       wire::port_channel(port), [&entry](const Stream& stream) { entry.service->accept(stream); });
   Result<void, Error> status = entry.streams.status();
@@ -378,7 +389,11 @@ Result<PeerIdentity, Error> Node::whois(int accepted_socket) {
 
 Result<PeerIdentity, Error> whois(int accepted_socket) {
   const auto answer = io::query_connector(accepted_socket);
-  if (!answer || answer->empty()) return Fail(api::not_a_peer_error());
+  if (!answer) {
+    return Fail(Error{Errc::kUnreachable,
+                      "the node did not identify the connection: " + io::errno_text(errno)});
+  }
+  if (answer->empty()) return Fail(api::not_a_peer_error());
   return broker::parse_call_data<PeerIdentity>(*answer);
 }
 

@@ -115,12 +115,12 @@ std::optional<ByteVector> receive_from_process(const Fd& fd, const PeerCredentia
   message.msg_control = control.data();
   message.msg_controllen = control.size();
   const ssize_t size = TEMP_FAILURE_RETRY(::recvmsg(fd.get(), &message, 0));
-  if (size < 0 || (message.msg_flags & MSG_TRUNC)) return std::nullopt;
+  if (size < 0) return std::nullopt;
   const cmsghdr* const header = CMSG_FIRSTHDR(&message);
-  if (!header || header->cmsg_type != SCM_CREDENTIALS) return std::nullopt;
+  if (!header || header->cmsg_type != SCM_CREDENTIALS) return ByteVector();
   ucred sender{};
   std::memcpy(&sender, CMSG_DATA(header), sizeof sender);
-  if (sender.uid != expected.uid || sender.pid != expected.pid) return std::nullopt;
+  if (sender.uid != expected.uid || sender.pid != expected.pid) return ByteVector();
   out.resize(static_cast<std::size_t>(size));
   return out;
 }
@@ -148,6 +148,8 @@ Result<PrivateSocket, Error> PrivateSocket::create() {
 PrivateSocket::~PrivateSocket() {
   if (lock_) remove_socket_directory(directory_, lock_);
 }
+
+void PrivateSocket::remove_listener() const { ::unlinkat(lock_.get(), "socket", 0); }
 
 Fd PrivateSocket::listen() const {
   Fd fd = open_socket(AF_UNIX, SOCK_STREAM);
@@ -184,14 +186,15 @@ std::optional<ByteVector> query_connector(int socket) {
   const PeerCredentials connector = peer_credentials(socket);
   const std::string address = unix_address(::getpeername, socket);
   const std::filesystem::path listener = unix_address(::getsockname, socket);
-  if (connector.uid != ::geteuid() || address.empty() || listener.empty()) return std::nullopt;
+  if (connector.uid != ::geteuid() || address.empty() || listener.empty()) return ByteVector();
   const Fd fd(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   // SO_PASSCRED also makes the kernel assign an address for the answer.
   if (!fd || !set_option(fd.get(), SOL_SOCKET, SO_PASSCRED, 1)) return std::nullopt;
   for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO})
     set_option(fd.get(), SOL_SOCKET, option, kTimeout);
-  if (!call_with_path(::connect, fd, listener.parent_path().string() + kQuerySocketName) ||
-      TEMP_FAILURE_RETRY(::send(fd.get(), address.data(), address.size(), MSG_NOSIGNAL)) < 0)
+  if (!call_with_path(::connect, fd, listener.parent_path().string() + kQuerySocketName))
+    return errno == ENOENT ? std::optional(ByteVector()) : std::nullopt;
+  if (TEMP_FAILURE_RETRY(::send(fd.get(), address.data(), address.size(), MSG_NOSIGNAL)) < 0)
     return std::nullopt;
   return receive_from_process(fd, connector);
 }

@@ -26,6 +26,9 @@ class PrivateSocket {
   const std::string& directory() const { return directory_; }
   std::string path() const { return directory_ + "/socket"; }
 
+  // Refuses further connections, but keeps the directory.
+  void remove_listener() const;
+
   // These return a non-blocking socket, or set errno.
   Fd listen() const;
   // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full.
@@ -45,7 +48,8 @@ class PrivateSocket {
 std::string own_peer_address(int socket);
 // Asks the process that called PrivateSocket::connect() about the connection that was accepted as
 // `socket`. The request is the connection's address. Works in any process of the same user, and
-// blocks for up to 5 s. Returns nullopt unless the kernel confirms that this very process answered.
+// blocks for up to 5 s. The answer is empty unless the kernel confirms that this very process sent
+// it. Returns nullopt and sets errno if the process could not be asked.
 std::optional<ByteVector> query_connector(int socket);
 // Answers one request on a socket from open_query_socket(), if there is any.
 void answer_query(int fd, const std::function<ByteVector(std::string_view address)>& answer);
