@@ -33,7 +33,7 @@ class Selector {
   // Each field outweighs those after it. An ejection ranks between `is_suspect` and `is_full`.
   struct Candidate {
     Member member;
-    int penalty = 0;  // for this call only, as after an attempt in vain
+    int penalty = 0;  // for this call only, as after a failed attempt
     Liveness liveness = Liveness::kAlive;
     bool is_suspect = false;  // the hubs have lost contact with it
     bool is_full = false;     // the call would have to wait

@@ -29,10 +29,7 @@ bool quotes_data_of(const Session& session, ConstBytes quote) {
 }
 
 // Returns enough rounds for the path's usual loss to take all of them once in a million times.
-int confirmation_rounds(Instant now, const Session& session) {
-  const path::ProbedPath* active =
-      PathManager::has_agent(session) ? session.path.agent->active_path() : nullptr;
-  const double loss = (active ? active->monitor.loss(now) : session.loss(now)).value_or(0);
+int confirmation_rounds(double loss) {
   int rounds = 0;
   for (double all_lost = 1; all_lost > 1e-6 && rounds < kConfirmationRoundsMax; ++rounds)
     all_lost *= loss;
@@ -50,18 +47,27 @@ void CrashDetector::handle_port_unreachable(Instant now, const Endpoint& to, Con
   const bool is_same_series =
       report && (report->phase == Phase::kProbing ||
                  (report->endpoint == to && now < report->last_error + kRefutedErrorsPause));
-  if (!is_same_series) {
+  const bool was_refuted = report && is_refuted(*session, *report);
+  const bool may_retry = was_refuted && now >= report->last_error + kRefutedErrorsShortPause &&
+                         report->refutations < kShortPausesMax;
+  if (!is_same_series || may_retry) {
+    // The probes that a dead peer has left unanswered must not count as the path's loss.
+    const int rounds = report && !was_refuted
+                           ? report->rounds
+                           : confirmation_rounds(paths_.info(now, *session).loss.value_or(0));
+    const int refutations = is_same_series ? report->refutations + 1 : 0;
     forget(session->handle);
     by_endpoint_[to] = session->handle;
-    report = &(reports_[session->handle] = {to, session->hello.peer_epoch(), now, now});
-  }
-  if (now >= report->last_error + kRefutedErrorsShortPause && is_refuted(*session, *report) &&
-      report->refutations < kShortPausesMax) {
-    *report = {report->endpoint,       report->epoch, now, now, Phase::kReported, {}, 0,
-               report->refutations + 1};
+    report = &reports_[session->handle];
+    *report = {.endpoint = to,
+               .epoch = session->hello.peer_epoch(),
+               .first_error = now,
+               .last_error = now,
+               .rounds = rounds,
+               .refutations = refutations};
   }
   report->last_error = now;
-  if (report->phase != Phase::kReported || !session->messages.awaits_peer) return;
+  if (report->phase != Phase::kReported || !session->has_pending_data()) return;
   // Searching the records for a caller is too costly to repeat for each error of a flood.
   if (now < report->last_round + kConfirmationIntervalMin) return;
   report->last_round = now;
@@ -87,7 +93,7 @@ bool CrashDetector::is_refuted(const Session& session, const Report& report) {
 // By the time that a new caller arrives, the traffic may have moved to a relay, from which no
 // errors come. A probe on the reported path then has to provoke one.
 void CrashDetector::review(Instant now, const Session& session) {
-  if (reports_.empty() || !session.messages.awaits_peer) return;
+  if (reports_.empty() || !session.has_pending_data()) return;
   const Report* report = find_report(session);
   if (report && report->phase == Phase::kReported && !timers_.deadline(session.handle))
     timers_.set(session.handle, now);
@@ -115,12 +121,12 @@ void CrashDetector::advance(Instant now, Session& session, Report& report) {
   if (!session.is_ready() || !keys || !keys->can_send(now)) return forget(session.handle);
   const wireguard::Route direct{kSocket, report.endpoint};
   if (report.phase == Phase::kReported) {
-    if (!session.messages.awaits_peer) return;
+    if (!session.has_pending_data()) return;
     if (messaging_.has_callers(session)) (void)probe(now, session, direct);
     return timers_.set(session.handle, now + kErrorRecheckInterval);
   }
   if (session.last_activity() >= report.last_round) report.unanswered_rounds = 0;
-  if (report.unanswered_rounds >= confirmation_rounds(now, session)) {
+  if (report.unanswered_rounds >= report.rounds) {
     report.phase = Phase::kReported;
     return messaging_.handle_peer_gone(now, session);
   }

@@ -45,6 +45,7 @@ class CrashDetector : Component {
     Phase phase = Phase::kReported;
     Instant last_round = {};
     int unanswered_rounds = 0;
+    int rounds = 0;       // that a confirmation needs
     int refutations = 0;  // in this series of errors
   };
 
