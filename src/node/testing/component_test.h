@@ -63,6 +63,7 @@ struct FakeServices final : NameResolver,
   const WgClientList& clients() const override { return no_clients; }
   WgClientList no_clients;
   void advertise(Instant, const std::vector<KcpStreamKey>&) override {}
+  bool is_visible(Instant, std::uint64_t, std::uint64_t) override { return true; }
   std::vector<Listener> listeners(const KcpStreamKey&) const override { return {}; }
   Coverage coverage(Instant, const KcpStreamKey&) override { return Coverage::kCurrent; }
   bool look_up(directory::Key) override { return false; }
