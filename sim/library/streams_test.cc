@@ -325,7 +325,6 @@ TEST_F(SimulatedAnyStream, HandlersOfOneNodeTakeTurns) {
   EXPECT_EQ(counts, (std::map<std::string, int>{{"b", 5}, {"second", 5}}));
 }
 
-// No session with `c` exists, so only the selector can remember its silence.
 TEST_F(SimulatedAnyStream, RequestsAvoidANodeThatWasSilentForAStream) {
   std::vector<Subscription> responders;
   for (const char* name : {"b", "c"}) {
@@ -334,10 +333,9 @@ TEST_F(SimulatedAnyStream, RequestsAvoidANodeThatWasSilentForAStream) {
         net_[name].on_request("work", [](const Request& r) { r.reply("").value(); }));
   }
   Node& a = net_["a"];
-  net_.link("a", "c", {.loss = 1});
-  net_.link("hub", "c", {.loss = 1});
   ASSERT_TRUE(
       net_.run_until([&] { return a.diagnostics().responders("work").get().value().size() == 2; }));
+  for (const char* other : {"a", "hub"}) net_.link("c", other, {.loss = 1});
   for (int i = 0; i < 2; ++i) EXPECT_EQ(open(), "b");
   const auto start = net_.now();
   for (int i = 0; i < 6; ++i)
