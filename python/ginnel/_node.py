@@ -326,7 +326,8 @@ class Node(NodeHandle):
                 wait_for_responder: bool = False, headers: Headers | None = None) -> Future[Message]:
         """Sends a request and returns the reply, or fails with `Code.TIMEOUT`.
 
-        The peer `"@any"` selects one responder, balancing the load. If there is no responder, fails
+        The peer `"@any"` selects one responder, balancing the load, and `"@any:KEY=VALUE"` one with this ACL tag.
+        If there is no responder, fails
         with `Code.NOT_SERVED` unless `wait_for_responder` is set. `Code.REFUSED` means that an overloaded
         responder did not run the request. Canceling the call reaches the handler; see `Request.canceled`.
         """

@@ -99,7 +99,8 @@ class Outbox:
              id: str | None = None, headers: Headers | None = None) -> Future[str]:
         """Stores a message of up to 16 MiB, and returns its id once it has been synced to disk.
 
-        `peer` may be `"@any"` for one consumer. Delivery is attempted for `ttl` seconds (None: no limit), which
+        `peer` may be `"@any"` or `"@any:KEY=VALUE"` for one consumer.
+        Delivery is attempted for `ttl` seconds (None: no limit), which
         requires an `on_expired` handler. Concurrent calls share a commit. The id is random, unless `id` gives one of
         up to 64 bytes, by which the receiver can also recognize a message that was stored twice. `headers` are the
         same in every redelivery. Release 0.3 cannot open a file that has ever held some.
