@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from support.daemon import Daemon, start_peer
+from support.daemon import Daemon, start_hub, start_peer
 from support.hub_cluster import drop_packets_from
 from support.mesh import RELAYED, NodeFailed
 from support.polling import TIMEOUT, wait_until
@@ -269,6 +269,29 @@ def test_attached_program_works_or_gets_a_version_error(mixed, old, new, exit_st
         outcome = eventually(f"the {build.name} program gets a reply or a version error", lambda: [
             line for line in program.lines + program.errors if "done 2 OK" in line or "E_VERSION" in line])
         print(f"{build.name} program, {node.build.name} daemon: {outcome[0]}")
+
+
+@pytest.mark.parametrize("hub_release", ["old", "new"])
+def test_previous_release_finds_a_visible_subscription(api, old, new, hub_release, workdir, exit_stack):
+    hub = start_hub(str({"old": old, "new": new}[hub_release].dir / "ginnel"), workdir)
+    exit_stack.callback(hub.shut_down)
+    script = ("import ginnel, sys\n"
+              "with ginnel.Node.join(sys.argv[1], 'publisher', sys.argv[2]) as node:\n"
+              "    node.wait_online()\n"
+              "    print('online', flush=True)\n"
+              "    for channel in sys.stdin:\n"
+              "        node.publish(channel.strip(), channel.strip())")
+    publisher = Program([sys.executable, "-B", "-c", script, hub.run("invite").strip(), f"{workdir}/publisher"],
+                        {"PYTHONPATH": str(old.dir / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")})
+    exit_stack.callback(publisher.process.kill)
+    publisher.wait_for("online")
+    node = exit_stack.enter_context(api.Node.join(hub.run("invite").strip(), "app", f"{workdir}/app"))
+    received = queue.Queue()
+    for channel in ("first", "second", "third"):
+        node.on_message(channel, received.put)
+        node.wait_visible(TIMEOUT)
+        publisher.send_line(channel)
+        assert received.get(timeout=TIMEOUT).text == channel
 
 
 @pytest.mark.parametrize("client_name, server_name", [("alice", "bob"), ("bob", "alice")])
