@@ -73,16 +73,15 @@ def receive_buffers():
     return sizes
 
 
-def test_timeouts_are_timeout_errors(api, origin, peer, run_async):
+def test_timeouts_are_timeout_errors(api, origin, run_async):
     async def test(node):
-        with pytest.raises(asyncio.TimeoutError) as caught:
-            await node.request("origin", "unanswered", "", 0.05)
+        with node.requests("unanswered"), pytest.raises(asyncio.TimeoutError) as caught:
+            await node.request(node.name, "unanswered", "", 0.05)
         assert isinstance(caught.value, api.GinnelError)
 
-    with origin.on_request("unanswered", (kept := []).append), pytest.raises(api.GinnelTimeoutError) as caught:
-        assert run_async(test) == []
-        peer.request("origin", "unanswered", "", 0.05)
-    kept.clear()
+    assert run_async(test) == []
+    with origin.lock("held", TIMEOUT), pytest.raises(api.GinnelTimeoutError) as caught:
+        origin.lock("held", 0.05)
     for error in (caught.value, pickle.loads(pickle.dumps(caught.value))):
         assert isinstance(error, TimeoutError) and error.code == api.Code.TIMEOUT
         assert str(error).startswith(f"{error.text} [E_TIMEOUT]")
