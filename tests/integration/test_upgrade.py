@@ -281,8 +281,8 @@ def test_previous_release_finds_a_visible_subscription(api, old, new, hub_releas
               "    print('online', flush=True)\n"
               "    for channel in sys.stdin:\n"
               "        node.publish(channel.strip(), channel.strip())")
-    publisher = Program([sys.executable, "-B", "-c", script, hub.run("invite").strip(), f"{workdir}/publisher"],
-                        {"PYTHONPATH": str(old.dir / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")})
+    environment = {"PYTHONPATH": str(old.dir.parents[1] / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
+    publisher = Program([sys.executable, "-B", "-c", script, hub.run("invite").strip(), f"{workdir}/publisher"], environment)
     exit_stack.callback(publisher.process.kill)
     publisher.wait_for("online")
     node = exit_stack.enter_context(api.Node.join(hub.run("invite").strip(), "app", f"{workdir}/app"))
