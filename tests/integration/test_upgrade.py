@@ -273,7 +273,11 @@ def test_attached_program_works_or_gets_a_version_error(mixed, old, new, exit_st
 
 @pytest.mark.parametrize("hub_release", ["old", "new"])
 def test_previous_release_finds_a_visible_subscription(api, old, new, hub_release, workdir, exit_stack):
-    hub = start_hub(str({"old": old, "new": new}[hub_release].dir / "ginnel"), workdir)
+    hub = start_hub(str(old.dir / "ginnel"), workdir)  # a network of this release would refuse the previous one
+    if hub_release == "new":
+        hub.shut_down()
+        hub = Daemon(str(new.dir / "ginnel"), hub.dir)
+        hub.up()
     exit_stack.callback(hub.shut_down)
     script = ("import ginnel, sys\n"
               "with ginnel.Node.join(sys.argv[1], 'publisher', sys.argv[2]) as node:\n"
