@@ -82,7 +82,8 @@ def awaitable(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[
     async def call(self: Any, /, *arguments: P.args, **options: P.kwargs) -> T:
         return await completion(start(getattr(self._raw, method.__name__), *arguments, **options))
 
-    call.__doc__ = method.__doc__
+    call.__name__, call.__qualname__, call.__doc__ = method.__name__, method.__qualname__, method.__doc__
+    vars(call)["__signature__"] = inspect.signature(method)
     return call
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 import copy
 import ctypes as c
 import functools
+import inspect
 import itertools
 import os
 import time
@@ -151,6 +152,10 @@ def blocking(begin: Callable[P, Future[T]]) -> Callable[P, T]:
     def wait(*arguments: P.args, **options: P.kwargs) -> T:
         return begin(*arguments, **options).result()
 
+    # help() would otherwise claim that the method returns the Future. The annotations are strings.
+    signature = inspect.signature(begin)
+    result = signature.return_annotation.removeprefix("Future[").removesuffix("]")
+    vars(wait)["__signature__"] = signature.replace(return_annotation=result)
     return wait
 
 

@@ -19,6 +19,7 @@ while it starts, opens an outbox or closes. Canceling those calls waits until th
 from __future__ import annotations
 
 import asyncio
+import inspect
 import socket
 import weakref
 from collections.abc import Awaitable, Callable, MutableSet
@@ -50,6 +51,7 @@ class _Factory(Generic[_P]):
 
     def __init__(self, factory: Callable[_P, _node.Node]) -> None:
         self._factory = factory
+        self.__doc__, self.__signature__ = factory.__doc__, inspect.signature(factory)
 
     async def __call__(self, *arguments: _P.args, **options: _P.kwargs) -> Node:
         call = start(self._factory, *arguments, **options)

@@ -1,6 +1,7 @@
 """Hubs, shared data, asyncio and Memberlist through the Python module, and thus through the C API."""
 import asyncio
 import contextlib
+import inspect
 import json
 import logging
 import os
@@ -85,6 +86,13 @@ def test_timeouts_are_timeout_errors(api, origin, run_async):
     for error in (caught.value, pickle.loads(pickle.dumps(caught.value))):
         assert isinstance(error, TimeoutError) and error.code == api.Code.TIMEOUT
         assert str(error).startswith(f"{error.text} [E_TIMEOUT]")
+
+
+def test_signatures_describe_the_calls(api):
+    for module in (api, api.aio):
+        assert inspect.signature(module.Node.create).return_annotation == "Node"
+        assert inspect.signature(module.Admin.invite).return_annotation == "str"
+        assert "channel" in inspect.signature(module.Node.request).parameters
 
 
 def test_waits_without_a_hub_time_out(api, workdir):
