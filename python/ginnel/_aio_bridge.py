@@ -354,7 +354,11 @@ class RequestReceiver(InboxReceiver[Request]):
             # Repeated, because a loop with a coarse clock, as on Windows, runs timers early.
             timer = loop.call_later(request.remaining(), expire, request)
             if is_first:  # a reference to the request would keep it from failing once it is dropped
-                request.on_cancel(threadsafe(lambda: task in self._running and expire(self._running[task])))
+                request.on_cancel(threadsafe(expire_if_running))
+
+        def expire_if_running() -> None:
+            if task in self._running:
+                expire(self._running[task])
 
         timer = loop.call_later(min(request.remaining(), _WATCH_DELAY_SECONDS), expire, request, True)
         try:
