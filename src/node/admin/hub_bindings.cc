@@ -1,8 +1,8 @@
 // Compatibility with 0.3: its invitations left a hub's name and address open, so an admin signs
 // them afterward.
-#include "node/admin/administration.h"
-
 #include <ginnel/remedy.h>
+
+#include "node/admin/administration.h"
 
 namespace ginnel::node {
 namespace {

@@ -1,6 +1,6 @@
-#include "base/rfc3339.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/rfc3339.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {

@@ -1,6 +1,6 @@
-#include "node/admin/administration.h"
-
 #include <ginnel/remedy.h>
+
+#include "node/admin/administration.h"
 
 namespace ginnel::node {
 

@@ -1,6 +1,6 @@
-#include "base/peer_spec.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/peer_spec.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {

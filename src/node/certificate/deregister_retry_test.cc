@@ -1,7 +1,7 @@
 // Deregistration with complete nodes.
-#include "node/testing/network.h"
-
 #include <ginnel/remedy.h>
+
+#include "node/testing/network.h"
 
 namespace ginnel::node {
 namespace {

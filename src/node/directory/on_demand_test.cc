@@ -1,7 +1,7 @@
 // Whole nodes in a network that is larger than their Config::watch_limit.
-#include "base/testing/sweep.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"

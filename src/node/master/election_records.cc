@@ -1,7 +1,7 @@
 // ElectionManager: the admin records that steer the election.
-#include "node/master/election_manager.h"
-
 #include <ginnel/remedy.h>
+
+#include "node/master/election_manager.h"
 #include "proto/records/registry.h"
 
 namespace ginnel::node {

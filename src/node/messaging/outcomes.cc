@@ -1,7 +1,7 @@
 // How an outgoing record ends. It is sent again only if no application can have received it.
-#include "base/peer_spec.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/peer_spec.h"
 #include "base/printable.h"
 #include "node/messaging/message_sender.h"
 #include "proto/wire/signing.h"

@@ -1,7 +1,7 @@
 // The calls that sign with the admin key.
-#include "base/rfc3339.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/rfc3339.h"
 #include "io/clock.h"
 #include "proto/kv/messages.h"
 #include "runtime/admin/calls.h"

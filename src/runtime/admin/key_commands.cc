@@ -3,9 +3,9 @@
 //
 // A new admin key is first written to a file of its own. It replaces admin.key once its appointment
 // is stored, so a crash leaves the node with whichever key its records say that it has.
-#include "crypto/base64.h"
-
 #include <ginnel/remedy.h>
+
+#include "crypto/base64.h"
 #include "io/clock.h"
 #include "proto/records/codec.h"
 #include "runtime/admin/calls.h"

@@ -1,7 +1,7 @@
 // The calls that show and raise the network level.
-#include "io/clock.h"
-
 #include <ginnel/remedy.h>
+
+#include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/level_status.h"
 

@@ -1,7 +1,7 @@
 // The lists of nodes, invitations and admin keys.
-#include "base/rfc3339.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/health.h"

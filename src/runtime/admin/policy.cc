@@ -1,7 +1,7 @@
 // The calls that show, compare and change the policy.
-#include "base/rfc3339.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/rfc3339.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/policy_file.h"

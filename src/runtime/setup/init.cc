@@ -1,7 +1,7 @@
 // `ginnel init`: creates a network, or a node in a shared-secret network.
-#include "base/host_port.h"
-
 #include <ginnel/remedy.h>
+
+#include "base/host_port.h"
 #include "crypto/base64.h"
 #include "crypto/sign.h"
 #include "io/as_invoker.h"
