@@ -9,6 +9,14 @@
 #include "proto/wire/fields.h"
 
 namespace ginnel::node {
+namespace {
+
+// No node can have such a name, so a call need not wait for one to appear.
+bool is_mistaken_selector(std::string_view peer) {
+  return !is_any_target(peer) && (peer.starts_with('@') || peer.find('=') != peer.npos);
+}
+
+}  // namespace
 
 // The claims in order of authority: this host's configuration, an admin's record, and the first
 // certificate. A node chooses its name and a hub grants it, so that alone is not enough for a name
@@ -33,6 +41,7 @@ std::optional<NameHolder> PeerResolver::holder_of(std::string_view name) const {
 
 bool PeerResolver::is_unresolvable(std::string_view peer) const {
   if (peer == kMasterAlias) return identity_.uses_shared_secret();
+  if (is_mistaken_selector(peer)) return true;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const auto holder = holder_of(spec.name);
   return (holder && holder->id.is_nil()) || spec.has_foreign_domain();
@@ -59,6 +68,10 @@ bool PeerResolver::look_up(std::string_view peer) const {
 
 Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (peer == kMasterAlias) return election_manager_.current_master();
+  if (is_mistaken_selector(peer)) {
+    return Fail(Error{Errc::kUnknownPeer, "no peer named " + std::string(peer),
+                      "to select a node by its ACL tag, use @any:KEY=VALUE"});
+  }
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const auto holder = holder_of(spec.name);
   const Id id = holder ? holder->id : spec.id.value_or(Id());

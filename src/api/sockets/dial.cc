@@ -15,13 +15,19 @@ constexpr Nanoseconds kOpenRetryDelayMin = 50ms;
 // A daemon accepts streams even for a hung program. Longer than PortService::kConnectTimeout.
 constexpr Nanoseconds kStatusTimeoutForAny = 3s;
 
-Error not_served_error(std::uint16_t port) {
-  return {Errc::kNotServed, "port " + std::to_string(port) + " is not served"};
+Error not_served_error(const PeerPort& to) {
+  const std::string text = "port " + std::to_string(to.port) + " is not served";
+  const std::string tag(is_any_target(to.peer) ? tag_of_any_target(to.peer) : "");
+  if (tag.empty())
+    return {Errc::kNotServed, text,
+            "start a server on that port of " + (is_any_target(to.peer) ? "some node" : to.peer)};
+  return {Errc::kNotServed, text + " by a reachable node with tag " + tag,
+          "check the tag, and that a node with it serves the port"};
 }
 
-Error refusal_error(wire::PortStatus status, std::uint16_t port) {
+Error refusal_error(wire::PortStatus status, const PeerPort& to) {
   switch (status) {
-    case wire::PortStatus::kNotServed: return not_served_error(port);
+    case wire::PortStatus::kNotServed: return not_served_error(to);
     case wire::PortStatus::kNotAllowed:
       return {Errc::kRefused, "an allow list or a firewall does not allow this node",
               Remedy::kAllowCaller};
@@ -84,7 +90,7 @@ void Dial::handle_opened(Result<Stream, Error> stream) {
   const Instant retry_at = now + std::max(kOpenRetryDelayMin, (now - started_at_) / 4);
   if (error.code == Errc::kWouldBlock && retry_at < deadline_) return loop_.set(alarm_, retry_at);
   if (error.code == Errc::kWouldBlock) error.code = Errc::kLimit;
-  if (error.code == Errc::kNotServed) error.text = not_served_error(to_.port).text;
+  if (error.code == Errc::kNotServed) error = not_served_error(to_);
   finish(Fail(std::move(error)));
 }
 
@@ -99,12 +105,11 @@ void Dial::read_status() {
   if (result == Status::kFailed) {
     Error error = stream_->status().error.value();
     if (error.code == Errc::kCancelled) error.code = Errc::kRefused;
-    if (error.code == Errc::kNotServed) error = not_served_error(to_.port);
+    if (error.code == Errc::kNotServed) error = not_served_error(to_);
     return handle_refusal(std::move(error));
   }
   const auto status = static_cast<wire::PortStatus>(byte[0]);
-  if (status != wire::PortStatus::kConnected)
-    return handle_refusal(refusal_error(status, to_.port));
+  if (status != wire::PortStatus::kConnected) return handle_refusal(refusal_error(status, to_));
   stream_->set_waker(nullptr);
   finish(std::move(stream_));
 }

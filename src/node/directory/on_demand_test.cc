@@ -268,6 +268,15 @@ TEST_F(DeniedChannel, CallStillWaitsForAnAllowedSubscriber) {
   EXPECT_TRUE(carol_->messages.empty());
 }
 
+TEST_F(OnDemand, MistakenSelectorFailsAtOnce) {
+  const Host alice = add("alice");
+  for (const char* target : {"role=web", "@all"}) {
+    const auto sent = alice->node->messages().send(wire_.now(), target, "jobs", bytes_of("x"));
+    ASSERT_FALSE(sent) << target;
+    EXPECT_EQ(sent.error().code, Errc::kUnknownPeer);
+  }
+}
+
 TEST_F(OnDemand, WatchesWhatThePolicyLetsItReach) {
   const Host bob = add("bob"), carol = add("carol"), alice = add("alice");
   ASSERT_TRUE(hub_->node->admin().apply_policy(

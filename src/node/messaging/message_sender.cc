@@ -184,6 +184,8 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     } else if (!record.rejection || record.rejection->remedy == Remedy::kAllowService) {
       record.rejection =
           no_listener_error("any reachable node" + with_tag_of(record.peer_text), key);
+      if (record.peer_text != kAnyAlias)
+        record.rejection->set_hint("check the tag, and that a node with it listens on the channel");
     }
     back_off(now, record);
     return true;
