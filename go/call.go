@@ -64,11 +64,13 @@ func fromPairs(list **C.char) map[string]string {
 	return values
 }
 
-func address(data []byte) unsafe.Pointer {
+// nonEmpty makes unsafe.Pointer(&nonEmpty(data)[0]) valid. That must be written in the call itself:
+// otherwise cgo inspects the whole object around the bytes, and panics if it has pointers.
+func nonEmpty(data []byte) []byte {
 	if len(data) == 0 {
-		return nil
+		return []byte{0}
 	}
-	return unsafe.Pointer(&data[0])
+	return data
 }
 
 func flag(value bool) C.int {

@@ -181,7 +181,12 @@ func TestPublishAndAcknowledgments(t *testing.T) {
 		return nil
 	}))
 	check(server.WaitVisible(ctx))
-	check(client.Publish(ctx, "jobs.a", []byte("x"), nil))
+	// cgo must not mistake the neighbor of the bytes for an argument.
+	holder := &struct {
+		neighbor *int
+		bytes    [8]byte
+	}{neighbor: new(int)}
+	check(client.Publish(ctx, "jobs.a", holder.bytes[:], nil))
 	check(client.Flush(ctx))
 	if reached := must(client.SendAcked(ctx, ginnel.Any, "jobs.a", []byte("x"), nil)); reached != server.ID() {
 		t.Errorf("reached %q", reached)

@@ -69,7 +69,7 @@ func (n *Node) Send(ctx context.Context, peer, channel string, data []byte, opti
 	return n.send(ctx, peer, channel, options, func(o *outgoing) error {
 		converted := C.ginnel_send_options{size: C.sizeof_ginnel_send_options, headers: o.headers}
 		return n.check(func(node *C.ginnel_node, failure *C.ginnel_error) {
-			C.ginnel_send(node, o.peer, o.channel, address(data), C.size_t(len(data)), &converted, failure)
+			C.ginnel_send(node, o.peer, o.channel, unsafe.Pointer(&nonEmpty(data)[0]), C.size_t(len(data)), &converted, failure)
 		})
 	})
 }
@@ -79,7 +79,7 @@ func (n *Node) Publish(ctx context.Context, channel string, data []byte, options
 	return n.send(ctx, "", channel, options, func(o *outgoing) error {
 		converted := C.ginnel_send_options{size: C.sizeof_ginnel_send_options, headers: o.headers}
 		return n.check(func(node *C.ginnel_node, failure *C.ginnel_error) {
-			C.ginnel_publish(node, o.channel, address(data), C.size_t(len(data)), &converted, failure)
+			C.ginnel_publish(node, o.channel, unsafe.Pointer(&nonEmpty(data)[0]), C.size_t(len(data)), &converted, failure)
 		})
 	})
 }
@@ -92,7 +92,7 @@ func (n *Node) SendAcked(ctx context.Context, peer, channel string, data []byte,
 		peers := [1]*C.char{o.peer}
 		converted := C.ginnel_send_acked_options{size: C.sizeof_ginnel_send_acked_options, headers: o.headers}
 		return n.call(ctx, take, func(node *C.ginnel_node) *C.ginnel_future {
-			return C.ginnel_send_acked(node, &peers[0], 1, o.channel, address(data), C.size_t(len(data)), timeout(ctx), &converted)
+			return C.ginnel_send_acked(node, &peers[0], 1, o.channel, unsafe.Pointer(&nonEmpty(data)[0]), C.size_t(len(data)), timeout(ctx), &converted)
 		})
 	})
 	return reached, err
@@ -117,8 +117,8 @@ type Undelivered struct {
 }
 
 // OnUndelivered reports the messages that could not be delivered, in order. Unlike other handlers,
-// this one runs on the library's thread, so that Shutdown waits for it. It must neither block nor
-// use the node.
+// this one runs on the library's thread, so that Shutdown waits for it. It must not block, or use
+// the node or a Subscription.
 func (n *Node) OnUndelivered(handler func(Undelivered)) (*Subscription, error) {
 	report := newCallback(func(argument unsafe.Pointer) {
 		message := (*C.ginnel_undelivered)(argument)

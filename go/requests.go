@@ -20,7 +20,7 @@ func (n *Node) Request(ctx context.Context, peer, channel string, data []byte, o
 	err = n.send(ctx, peer, channel, options, func(o *outgoing) error {
 		converted := C.ginnel_request_options{size: C.sizeof_ginnel_request_options, headers: o.headers}
 		return n.call(ctx, take, func(node *C.ginnel_node) *C.ginnel_future {
-			return C.ginnel_send_request(node, o.peer, o.channel, address(data), C.size_t(len(data)), timeout(ctx), &converted)
+			return C.ginnel_send_request(node, o.peer, o.channel, unsafe.Pointer(&nonEmpty(data)[0]), C.size_t(len(data)), timeout(ctx), &converted)
 		})
 	})
 	return reply, err
@@ -93,7 +93,7 @@ func (n *Node) answer(request *C.ginnel_request, handler RequestHandler) {
 		// The remaining time is an estimate, so a reply is attempted even after it.
 		attempt := func() error {
 			return check(func(failure *C.ginnel_error) {
-				C.ginnel_reply(request, address(reply.Data), C.size_t(len(reply.Data)), &options, failure)
+				C.ginnel_reply(request, unsafe.Pointer(&nonEmpty(reply.Data)[0]), C.size_t(len(reply.Data)), &options, failure)
 			})
 		}
 		if errors.Is(attempt(), ErrWouldBlock) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 	"unsafe"
 )
 
@@ -70,10 +71,18 @@ type conn struct {
 
 func (c *conn) RemoteAddr() net.Addr { return c.remote }
 
+// Without it, a dial to a peer that is switched off would wait forever, as net/http sets no deadline.
+const defaultDialTimeout = 30 * time.Second
+
 // DialContext connects to "PEER:PORT", and fits http.Transport. The network is "tcp", "tcp4", "tcp6"
 // or "ginnel". The connection's RemoteAddr is an Addr with the node that was reached. It has
-// CloseWrite, and fails with ECONNRESET if it is truncated.
+// CloseWrite, and fails with ECONNRESET if it is truncated. Without a deadline, the timeout is 30 s.
 func (n *Node) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, defaultDialTimeout)
+		defer cancel()
+	}
 	// Not net.SplitHostPort, which rejects the colon in "@any:role=web".
 	colon := strings.LastIndexByte(address, ':')
 	port, err := strconv.ParseUint(address[colon+1:], 10, 16)

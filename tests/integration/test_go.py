@@ -15,7 +15,7 @@ PACKAGE = SOURCE_DIR / "go"
 @pytest.fixture(scope="module")
 def environment(artifact, build_dir, tmp_path_factory):
     """Makes Go use the library in the build directory, and download nothing."""
-    directory, library = tmp_path_factory.mktemp("go"), artifact("lib/libginnel.so").parent
+    directory, library = tmp_path_factory.mktemp("go"), os.path.dirname(artifact("lib/libginnel.so"))
     (directory / "ginnel.pc").write_text(f"Name: ginnel\nDescription:\nVersion: 0\nCflags: -I{SOURCE_DIR}/include\n"
                                          f"Libs: -L{library} -Wl,-rpath,{library} -lginnel\n")
     # Go's cache does not notice changes of C headers, unless a flag changes with them.
