@@ -415,7 +415,7 @@ def test_previous_release_opens_an_outbox_unless_it_has_held_headers(api, old, w
         script = ("import ginnel, sys\n"
                   "with ginnel.Node.create('old', sys.argv[1], '127.0.0.1:0') as node:\n"
                   "    node.open_outbox(sys.argv[2]).send('nobody', 'jobs', 'old')")
-        environment = {"PYTHONPATH": str(old.dir / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
+        environment = {"PYTHONPATH": str(old.dir.parents[1] / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
         return subprocess.run([sys.executable, "-B", "-c", script, f"{workdir}/old", path], env=environment,
                               capture_output=True, text=True, timeout=TIMEOUT, check=False).stderr
 
