@@ -38,7 +38,7 @@ TEST(Acknowledgements, RoundTripAndRejectZeroId) {
   expect_exact_size(encoded(rejection), parse<MessageNack>);
   EXPECT_EQ(*parse<MessageNack>(encoded(rejection)), rejection);
   ByteVector bad = encoded(rejection);
-  bad[8] = std::byte{9};
+  bad[8] = std::byte{0xff};
   EXPECT_EQ(parse<MessageNack>(bad).error(), Drop::kBadField);
 }
 
