@@ -331,7 +331,7 @@ def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server
 TRACE = {"traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
 
 
-def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir, exit_stack):
+def test_headers_fail_only_for_the_previous_release(api, old, new, workdir, exit_stack):
     def start(daemon, *arguments):
         process = exit_stack.enter_context(subprocess.Popen(daemon.command(*arguments), stdout=subprocess.PIPE, text=True))
         exit_stack.callback(process.kill)
@@ -345,6 +345,8 @@ def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir,
             request.reply("with", headers=TRACE)
         return "without"
 
+    hub = start_hub(str(old.dir / "ginnel"), workdir)
+    exit_stack.callback(hub.shut_down)
     peer = start_peer(str(old.dir / "ginnel"), workdir, "peer", hub.run("invite"))
     exit_stack.callback(peer.shut_down)
     subscriber = start(peer, "sub", "jobs", "--consume")
@@ -388,7 +390,8 @@ def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir,
     assert sorted(read(20)) == [f"job-{number}" for number in range(20, 40)]
     with pytest.raises(TimeoutError, match="cannot receive headers"):
         outbox.flush(0.1)
-    with node.on_message("jobs", published.put):
+    # The new consumer is busy while the old one has free slots.
+    with node.on_message("jobs", lambda message: (time.sleep(0.1), published.put(message))):
         outbox.flush(TIMEOUT)
     assert [message.headers for message in published.queue] == [TRACE] * 20
 
@@ -406,6 +409,7 @@ def test_headers_fail_only_for_the_previous_release(api, hub, old, new, workdir,
     node.send("peer", "jobs", "rolled back", headers=TRACE)
     peer.up()
     assert lost.get(timeout=TIMEOUT).error.code == api.Code.VERSION
+    assert node.close() == 52  # all that was reported above
 
 
 def test_previous_release_opens_an_outbox_unless_it_has_held_headers(api, old, workdir):

@@ -21,6 +21,11 @@ constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
 
 Payload copy_payload(ConstBytes data) { return std::make_shared<ByteVector>(to_vector(data)); }
 
+Error headers_unsupported_error(const std::string& peer) {
+  return {Errc::kVersion, peer + " runs release 0.3, which cannot receive headers",
+          "upgrade that node, or send without headers"};
+}
+
 bool carries_headers(const Outgoing& record) {
   if (record.is_call()) return !record.headers.empty();
   if (record.kind != Outgoing::Kind::kReply) return wire::has_headers(*record.payload);
@@ -177,6 +182,15 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
       record.rejection = clock_conflict_error(node.id);
     return node.has_clock_conflict || record.rejected_by.contains(node.id);
   });
+  // Compatibility with 0.3: such a node would always have credit for a job with headers, and so be
+  // chosen and ruled out over and over while the others are busy.
+  const auto too_old =
+      record.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
+        const Session* session = find(node.id);
+        return session && session->is_ready() && !session->hello.negotiated().is_current();
+      });
+  if (candidates.empty() && too_old > 0 && record.rejected_by.empty())
+    record.rejection = headers_unsupported_error("every listener");
   if (candidates.empty()) {
     // While the call waits, the listeners and the rules may change, so judge them each time.
     if (auto denial = subscriptions_.denial(record.peer_text, key)) {
@@ -287,9 +301,7 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
 
 // Compatibility with 0.3: fails the messages that have headers. Returns false if others remain.
 bool MessageSender::remove_unsupported(Instant now, Record& record) {
-  const Error reason{Errc::kVersion,
-                     destination_name(record) + " runs release 0.3, which cannot receive headers",
-                     "upgrade that node, or send without headers"};
+  const Error reason = headers_unsupported_error(destination_name(record));
   if (record.kind == Kind::kReply) {
     erase(record);  // the requester was rolled back, and has forgotten the request
     return true;
@@ -391,7 +403,7 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
 
 void MessageSender::pump(Instant now) {
   if (should_dispatch_) dispatch_jobs(now);
-  while (std::exchange(should_resume_, false)) resume(now);
+  if (std::exchange(should_resume_, false)) resume(now);
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();
 }
