@@ -269,11 +269,15 @@ def with_headers(structure: Any, headers: Headers | None, **fields: object) -> A
     """Returns a C structure of options, or None if they all have their defaults."""
     if not headers and not any(fields.values()):
         return None
-    texts = [text for pair in (headers or {}).items() for text in pair]
-    if not all(isinstance(text, str) for text in texts):
-        raise TypeError("header names and values must be strings")
-    if any("\0" in text for text in texts):
-        raise ValueError("embedded null byte in a header")
+    if headers and not isinstance(headers, Mapping):
+        raise TypeError(f"headers must be a mapping, not {type(headers).__name__}")
+    texts: list[str] = []
+    for name, value in (headers or {}).items():
+        if not isinstance(name, str) or not isinstance(value, str):
+            raise TypeError(f"the name and value of the header {name!r} must be strings")
+        if "\0" in name or "\0" in value:
+            raise ValueError(f"embedded null byte in the header {name!r}")
+        texts += name, value
     array = (c.c_char_p * (len(texts) + 1))(*(text.encode() for text in texts))
     return new_struct(structure, headers=array, **fields)
 

@@ -63,8 +63,9 @@ def test_invalid_headers_are_refused(api, embedded):
         assert caught.value.code == code
     with pytest.raises(ValueError):
         embedded.send("bob", "invalid", "", headers={"a": "x\0y"})
-    with pytest.raises(TypeError):
-        embedded.send("bob", "invalid", "", headers={"a": 1})
+    for headers in ({"a": 1}, [("a", "b")]):
+        with pytest.raises(TypeError):
+            embedded.send("bob", "invalid", "", headers=headers)
 
 
 def test_lost_messages_keep_their_headers(api, ends, workdir):
@@ -190,6 +191,7 @@ def test_commands_set_and_show_headers(alice, bob, attached):
         for flags in ([], ["--ack"]):
             alice.run("msg", "bob", "x", "--channel", "cli", "-H", "a: 1:2", "--header", "b:", *flags)
             assert json.loads(subscriber.stdout.readline())["headers"] == {"a": "1:2", "b": ""}
+        attached.wait_visible(TIMEOUT)
         alice.run("pub", "cli", "x", "-H", "c:3")
         assert json.loads(subscriber.stdout.readline())["headers"] == {"c": "3"}
         assert alice.run("req", "bob", "cli", "", "-H", "b:2", "-H", "a:1") == "a:1\nb:2\n"
