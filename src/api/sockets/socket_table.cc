@@ -8,6 +8,7 @@
 #include "api/sockets/port_forwarder.h"
 #include "api/sockets/port_service.h"
 #include "base/peer_spec.h"
+#include "base/token_bucket.h"
 #include "io/linux/private_socket.h"
 #include "io/system_error.h"
 #include "runtime/bridge/socket_connection.h"
@@ -219,7 +220,10 @@ Result<SocketPath, Error> SocketTable::forward(const PeerPort& to, Nanoseconds t
   const auto warn = [this, to](const std::string& text) {
     executor_->warn("forward to " + to.peer + ":" + std::to_string(to.port) + ": " + text);
   };
-  const auto on_failed = [warn](const Error& error) {
+  // Thousands of connections can fail at once, and for the same reason.
+  const auto on_failed = [warn, log_limit_state = Instant()](const Error& error) mutable {
+    constexpr TokenBucket kFailureLogLimit(10, 10s);
+    if (!kFailureLogLimit.try_consume(io::now(), log_limit_state)) return;
     warn(error.text + " [" + std::string(code_name(error.code)) + "]");
   };
   PortForwarder& forwarder = added->entry->forwarder.emplace(
