@@ -181,8 +181,9 @@ def connect_until_refused(port, stack):
 
 
 def is_served(port):
-    with contextlib.suppress(OSError):
-        return round_trip(port, b"y") == b"y"
+    with contextlib.suppress(ConnectionError), socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT) as client:
+        client.sendall(b"y")
+        return client.recv(1) == b"y"
     return False
 
 

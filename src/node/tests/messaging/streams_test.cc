@@ -342,6 +342,7 @@ TEST_F(StreamsTest, RejectsOpenBeyondOwnLimit) {
             (Results{{"ok", kSmallShare - 1}, {"E_LIMIT", 10}}));
   EXPECT_TRUE(transfer(*alice_, a_, *bob_, b_, 1000, 5s));
   alice_->node->streams().release(a_);
+  run(1s);  // it counts until its FIN is acknowledged
   EXPECT_EQ(open_many(*alice_, "logs", 2), (Results{{"ok", 1}, {"E_LIMIT", 1}}));
 }
 
