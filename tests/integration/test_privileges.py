@@ -3,6 +3,7 @@ import os
 import re
 import shlex
 import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -163,3 +164,23 @@ def test_control_socket_roles(machine):
     assert "is reserved" in call_as("apps", "req hub-a ginnel.wg {}").stderr
     assert re.findall(r"admin action by (.*)", machine.run("ginnel log")) == [
         f"uid {CLIENT_UID}: POST /v1/invite name=guest", f"uid {CLIENT_UID}: POST /v1/config/reload"]
+
+
+def test_applications_cannot_take_ports_that_they_could_not_bind(machine, exit_stack):
+    def start(line, ready):
+        process = exit_stack.enter_context(subprocess.Popen(machine.command("exec " + line), stderr=subprocess.PIPE, text=True))
+        exit_stack.callback(process.terminate)
+        assert ready in process.stderr.readline()
+
+    machine.init()
+    machine.run("ginnel config set control.app_group apps")
+    machine.start_service()
+    for port, name in ((9001, "user"), (9002, "root")):
+        start(f"""python3 -c 'import socket, sys; server = socket.create_server(("127.0.0.1", {port})); print("up", file=sys.stderr)
+while True: server.accept()[0].sendall(b"{name}")'""", "up")
+    for port in (80, 8080):
+        start(f"setpriv --reuid {CLIENT_UID} --regid {CLIENT_UID} --groups apps ginnel serve {port} --to 127.0.0.1:9001", "exposing")
+    assert wait_until(lambda: machine.call("ginnel nc hub-a 8080 </dev/null").stdout == "user")
+    assert "E_REFUSED" in machine.call("ginnel nc hub-a 80 </dev/null").stderr
+    start("ginnel --json serve 8080 --to 127.0.0.1:9002", "exposing")
+    assert [machine.run("ginnel nc hub-a 8080 </dev/null") for _ in range(4)] == ["root"] * 4
