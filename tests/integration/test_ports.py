@@ -9,7 +9,9 @@ The first of each pair has the clients. All have servers, which send their kind 
 import contextlib
 import os
 import re
+import select
 import socket
+import struct
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -224,8 +226,31 @@ def test_the_firewall_of_the_server_applies(lab, action):
             assert bool(lab.ask(client, method, "vpn2", PORTS["listen"])) == is_by_node, (client, method)
 
 
+@pytest.mark.parametrize("flags", [0x01, 0x03, 0x10], ids=["fin", "syn-fin", "ack"])
+def test_other_segments_do_not_carry_a_syn_past_the_firewall(lab, exit_stack, flags):
+    """The rule matches only a plain SYN, and the closed port resets the segment that follows it."""
+    source, target = lab.nodes["vpn"], lab.nodes["vpn2"]
+    exit_stack.enter_context(firewall(target.ns, "input", "tcp dport 80 tcp flags & (fin | syn | rst | ack) == syn drop"))
+    with source.ns.entered():
+        client = exit_stack.enter_context(socket.socket())
+        raw = exit_stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP))
+    client.setblocking(False)
+    client.connect_ex((target.addresses[0], 80))
+    segment = struct.pack("!HHIIBBHI", client.getsockname()[1], 80, 1, 1, 0x50, flags, 1000, 0)
+    summed = b"".join(socket.inet_aton(node.addresses[0]) for node in (source, target)) + struct.pack("!HH", 6, 20) + segment
+    checksum = -sum(struct.unpack("!16H", summed)) % 0xffff
+    raw.setsockopt(socket.IPPROTO_IP, socket.IP_TOS, 0xfc)
+    raw.sendto(segment[:16] + struct.pack("!HH", checksum, 0), (target.addresses[0], 0))
+    assert lab.ask("vpn", "plain", "vpn2", PORTS["config"])  # takes the same steps, and later
+    responses = []
+    while select.select([raw], [], [], 0)[0]:
+        port, response_flags = struct.unpack("!20xH11xB", raw.recv(1 << 16)[:34])
+        responses += [response_flags] if port == 80 else []
+    assert responses and all(response & 0x04 for response in responses), "only resets"
+
+
 def test_programs_cannot_bypass_the_firewall_of_their_host(lab):
-    with firewall(lab.nodes["vpn"].ns, "output", "oifname ginnel0 meta l4proto tcp reject"):
+    with firewall(lab.nodes["vpn"].ns, "output", "oifname ginnel0 meta l4proto tcp reject with tcp reset"):
         for method in ("plain", "proxy", "nc", "dial", "forward"):
             assert lab.ask("vpn", method, "vpn2", PORTS["host"]) is None, method
         assert lab.ask("vpn", "plain", "app2", PORTS["listen"]) is None
@@ -277,6 +302,7 @@ def test_concurrent_connections_in_all_directions(lab):
         assert all(pool.map(lambda case: lab.ask(*case, size=200_000), cases))
 
 
+@pytest.mark.slow
 def test_a_host_is_refused_at_its_limit_for_one_embedded_node(lab):
     with contextlib.ExitStack() as stack:
         def count():

@@ -28,20 +28,42 @@ bool is_initial_syn(std::uint8_t flags) {
   return (flags & (kTcpSyn | kTcpAck | kTcpRst)) == kTcpSyn;
 }
 
+// A firewall's rule for new connections may not match a SYN that has other flags, except for ECN's.
+bool is_plain_syn(std::uint8_t flags) { return (flags & 0x3f) == dataplane::kTcpSyn; }
+
+// These read the first packet of a coalesced write, which cannot be parsed as usual, because its
+// length field covers all parts.
+bool is_ipv4(ConstBytes packet) { return std::to_integer<int>(packet[0]) >> 4 == 4; }
+
+std::size_t ip_header_bytes(ConstBytes packet) {
+  return is_ipv4(packet) ? 4 * (std::to_integer<std::size_t>(packet[0]) & 0xf)
+                         : dataplane::kIpv6HeaderBytes;
+}
+
+Address destination_of(ConstBytes packet) {
+  return Address::from_wire(is_ipv4(packet)
+                                ? packet.subspan(dataplane::kIpv4AddressesOffset + 4, 4)
+                                : packet.subspan(dataplane::kIpv6AddressesOffset + 16, 16));
+}
+
 // Both a closed port and a firewall's `reject with tcp reset` respond to a SYN with a reset, but
 // only the closed port's copies the DSCP of the SYN. These are the bits of the pool for local use
 // (RFC 2474 section 6), in the second byte of the header.
-std::byte dscp_mark(const dataplane::IpPacket& ip) {
-  return ip.is_v4 ? std::byte{0x0c} : std::byte{0xc0};
+std::byte dscp_mark(ConstBytes packet) { return std::byte(is_ipv4(packet) ? 0x0c : 0xc0); }
+
+bool has_dscp_mark(ConstBytes packet) {
+  return (packet[1] & dscp_mark(packet)) == dscp_mark(packet);
 }
 
-void set_dscp_mark(Bytes packet, const dataplane::IpPacket& ip) {
-  packet[1] |= dscp_mark(ip);
-  if (!ip.is_v4) return;
+ByteVector with_dscp_mark(ConstBytes original, bool is_set) {
+  ByteVector packet = to_vector(original);
+  packet[1] = is_set ? packet[1] | dscp_mark(packet) : packet[1] & ~dscp_mark(packet);
+  if (!is_ipv4(packet)) return packet;
   dataplane::store_checksum(packet, dataplane::kIpv4ChecksumOffset, 0);
   dataplane::ChecksumSum sum;
-  sum.add(packet.first(ip.header_bytes));
+  sum.add(ConstBytes(packet).first(ip_header_bytes(packet)));
   dataplane::store_checksum(packet, dataplane::kIpv4ChecksumOffset, sum.complement());
+  return packet;
 }
 
 std::vector<ByteVector> split_segments(const dataplane::TunPacket& packet) {
@@ -122,27 +144,39 @@ bool TunBridge::forward(ConstBytes read) {
 
 // --- From the tunnel
 
-// This runs for all received traffic, so it looks at few bytes before it gives up. The first packet
-// cannot be parsed as usual, because its length field covers all parts.
 bool TunBridge::divert_received(std::span<const ConstBytes> parts) {
+  return take_received(parts) || write_without_mark(parts);
+}
+
+// A peer could send a SYN that the firewall drops, and a marked FIN that it lets pass. The reset
+// for the FIN would then look like one for the SYN, so only offered SYNs may reach the host marked.
+bool TunBridge::write_without_mark(std::span<const ConstBytes> parts) {
+  if (!has_ports_ || !has_dscp_mark(parts[1]) || !is_own(destination_of(parts[1]))) return false;
+  const ByteVector first = with_dscp_mark(parts[1], false);
+  std::vector<ConstBytes> changed(parts.begin(), parts.end());
+  changed[1] = first;
+  tun_.write(changed);
+  return true;
+}
+
+// This runs for all received traffic, so it looks at few bytes before it gives up.
+bool TunBridge::take_received(std::span<const ConstBytes> parts) {
   using namespace dataplane;
   const ConstBytes first = parts[1];
-  const bool is_v4 = std::to_integer<int>(first[0]) >> 4 == 4;
+  const bool is_v4 = is_ipv4(first);
   const auto protocol = std::to_integer<std::uint8_t>(first[is_v4 ? 9 : 6]);
   if (protocol == (is_v4 ? kProtocolIcmp : kProtocolIcmp6)) return handle_icmp(first);
   if (protocol != kProtocolTcp || (!has_ports_ && !stack_.has_flows())) return false;
 
   if (is_v4 && (u16be_at(first, kIpv4FragmentOffset) & kIpv4FragmentMask) != 0) return false;
-  const ConstBytes tcp =
-      first.subspan(is_v4 ? 4 * (std::to_integer<std::size_t>(first[0]) & 0xf) : kIpv6HeaderBytes);
+  const ConstBytes tcp = first.subspan(ip_header_bytes(first));
   if (tcp.size() < kTcpHeaderBytes) return false;
   if (is_initial_syn(std::to_integer<std::uint8_t>(tcp[kTcpFlagsOffset])))
     return offer_to_host(first);
   const std::size_t size = is_v4 ? 4 : 16;
   const ConstBytes addresses = first.subspan(is_v4 ? kIpv4AddressesOffset : kIpv6AddressesOffset);
   const Endpoint source{Address::from_wire(addresses.first(size)), u16be_at(tcp, 0)};
-  const Address destination = Address::from_wire(addresses.subspan(size, size));
-  if (!stack_.role_in({destination, {u16be_at(tcp, 2), source}})) return false;
+  if (!stack_.role_in({destination_of(first), {u16be_at(tcp, 2), source}})) return false;
   write_to_stack(parts);
   return true;
 }
@@ -154,7 +188,7 @@ bool TunBridge::offer_to_host(ConstBytes syn) {
   const auto ip = dataplane::IpPacket::parse(syn);
   const PacketKind kind = ip ? kind_of(syn, *ip) : PacketKind();
   const auto* const segment = std::get_if<TcpSegment>(&kind);
-  if (!segment || !is_own(ip->destination)) return false;
+  if (!segment || !is_plain_syn(segment->flags) || !is_own(ip->destination)) return false;
   {
     const std::lock_guard lock(mutex_);
     if (!ports_.contains(segment->flow.local_port)) return false;
@@ -166,8 +200,7 @@ bool TunBridge::offer_to_host(ConstBytes syn) {
     offered_[at_sender(*ip, segment->flow)] = to_vector(syn);
   }
   const std::array<std::byte, dataplane::kVnetHeaderBytes> no_offloads{};
-  ByteVector marked = to_vector(syn);
-  set_dscp_mark(marked, *ip);
+  const ByteVector marked = with_dscp_mark(syn, true);
   tun_.write(std::array{ConstBytes(no_offloads), ConstBytes(marked)});
   return true;
 }
@@ -223,8 +256,7 @@ ByteVector TunBridge::take_offered(const BoundFlow& reply) {
 // Returns false if the reset is to be delivered to the sender of the SYN.
 bool TunBridge::handle_host_reset(const dataplane::TunPacket& reset, const BoundFlow& flow,
                                   ByteVector syn) {
-  const std::byte mark = dscp_mark(reset.ip());
-  const bool is_port_closed = (reset.bytes()[1] & mark) == mark;
+  const bool is_port_closed = has_dscp_mark(reset.bytes());
   if (stack_.role_in(flow) != StackProcess::Role::kClient) {
     if (is_port_closed) handlers_.on_no_listener(std::move(syn), split_segments(reset).front());
     return is_port_closed;

@@ -42,6 +42,8 @@ class TunBridge final : public forwarding::PacketDiverter {
  private:
   bool forward(ConstBytes read);
   bool is_own(const Address& address) const;
+  bool take_received(std::span<const ConstBytes> parts);
+  bool write_without_mark(std::span<const ConstBytes> parts);
   bool offer_to_host(ConstBytes syn);
   ByteVector take_offered(const BoundFlow& reply);
   bool handle_host_reset(const dataplane::TunPacket& reset, const BoundFlow& flow, ByteVector syn);
