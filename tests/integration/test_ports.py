@@ -197,10 +197,13 @@ def test_one_rule_covers_every_combination(lab, exit_stack):
         assert connection.recv(100) == b"listen vpn\n"
     for allowed in (("config", "host"), ("listen", "serve")):
         lab.apply_policy(f"[[allow]]\nfrom = ['*']\nto = ['*']\nwhat = {[f'tcp/{PORTS[kind]}' for kind in allowed]}\n")
-        for client, method in CLIENTS:
+        # TCP stalls if a new rule arrives in mid-connection. A stream is reset, so those go first.
+        for client, method in sorted(CLIENTS, key=lambda entry: entry[1] != "dial"):
             for server, kind in others:
                 wait_for(f"{client} {method} {server} {kind} with {allowed}",
                          lambda: bool(lab.ask(client, method, server, PORTS[kind])) == (kind in allowed))
+    with pytest.raises(NodeFailed, match="E_DENIED"):
+        lab.nodes["vpn"].daemon.cli("nc", "vpn2", str(PORTS["host"]))
     for connection in established:
         with pytest.raises(OSError) as failure:
             connection.sendall(b"x")
@@ -209,12 +212,12 @@ def test_one_rule_covers_every_combination(lab, exit_stack):
 
 
 @contextlib.contextmanager
-def firewall(ns, hook, rule):
-    ns.run("nft", "-f", "-", text=f"table inet own {{\nchain c {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n}}\n")
+def firewall(ns, hook, rule, table="own"):
+    ns.run("nft", "-f", "-", text=f"table inet {table} {{\nchain c {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n}}\n")
     try:
         yield
     finally:
-        ns.run("nft", "delete table inet own")
+        ns.run("nft", f"delete table inet {table}")
 
 
 @pytest.mark.parametrize("action", ["reject", "reject with tcp reset"])
@@ -345,3 +348,10 @@ def test_listeners_refuse_wireguard_clients(lab):
             assert lab.ask("phone", "plain", server, PORTS["listen"]) is None, server
     del lab.nodes["phone"]
     assert "refuse WireGuard clients" in lab.nodes["vpn2"].daemon.cli("why", "vpn")
+
+
+def test_plain_tcp_to_a_killed_embedded_node_fails(lab):
+    assert lab.ask("vpn", "plain", "app2", 80)
+    with firewall(lab.nodes["app2"].ns, "input", "meta l4proto { tcp, udp } reject"), \
+            firewall(lab.nodes["app2"].ns, "output", "meta l4proto { tcp, udp } drop", table="silence"):
+        assert lab.ask("vpn", "plain", "app2", 80) is None

@@ -28,7 +28,8 @@ std::optional<Dialer::Outcome> Dialer::advance(Instant now) {
     const int reason = attempt(now, {addresses.front(), target_.port});
     if (reason == EINPROGRESS) return std::nullopt;
     if (reason == 0) return Outcome(std::move(connection_));
-    if (!error_) error_ = connect_error(reason);
+    // The kernel reports a denial as such only for IPv6.
+    if (!error_ || reason == EACCES) error_ = connect_error(reason);
     connection_.reset();
   }
   return Outcome(Fail(error_.value_or(

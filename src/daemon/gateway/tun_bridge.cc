@@ -166,7 +166,8 @@ bool TunBridge::take_received(std::span<const ConstBytes> parts) {
   const bool is_v4 = is_ipv4(first);
   const auto protocol = std::to_integer<std::uint8_t>(first[is_v4 ? 9 : 6]);
   if (protocol == (is_v4 ? kProtocolIcmp : kProtocolIcmp6)) return handle_icmp(first);
-  if (protocol != kProtocolTcp || (!has_ports_ && !stack_.has_flows())) return false;
+  if (protocol != kProtocolTcp || (!has_ports_ && !has_embedded_ && !stack_.has_flows()))
+    return false;
 
   if (is_v4 && (u16be_at(first, kIpv4FragmentOffset) & kIpv4FragmentMask) != 0) return false;
   const ConstBytes tcp = first.subspan(ip_header_bytes(first));
@@ -176,6 +177,10 @@ bool TunBridge::take_received(std::span<const ConstBytes> parts) {
   const std::size_t size = is_v4 ? 4 : 16;
   const ConstBytes addresses = first.subspan(is_v4 ? kIpv4AddressesOffset : kIpv6AddressesOffset);
   const Endpoint source{Address::from_wire(addresses.first(size)), u16be_at(tcp, 0)};
+  if (has_embedded_ && (tcp[kTcpFlagsOffset] & std::byte{kTcpSyn}) != std::byte{0}) {
+    const std::lock_guard lock(mutex_);
+    embedded_.erase(source.address);  // it now belongs to a node with an IP stack
+  }
   if (!stack_.role_in({destination_of(first), {u16be_at(tcp, 2), source}})) return false;
   write_to_stack(parts);
   return true;
@@ -216,6 +221,11 @@ bool TunBridge::handle_icmp(ConstBytes packet) {
   const PacketKind kind = kind_of(syn, *quoted);
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment || !is_initial_syn(segment->flags) || !is_own(quoted->source)) return false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (embedded_.size() < kOfferedMax) embedded_.insert(ip->source);
+    has_embedded_ = true;
+  }
   handlers_.on_use_stream(to_vector(syn.first(quoted->size)));
   return true;
 }
@@ -224,7 +234,7 @@ bool TunBridge::handle_icmp(ConstBytes packet) {
 
 // A late packet of an ended connection goes to the peer, which responds with a reset.
 bool TunBridge::divert(ConstBytes read) {
-  if (!has_ports_ && !stack_.has_flows()) return false;
+  if (!has_ports_ && !has_embedded_ && !stack_.has_flows()) return false;
   const auto packet = dataplane::TunPacket::parse(read);
   if (!packet) return false;
   const PacketKind kind = kind_of(packet->bytes(), packet->ip());
@@ -232,7 +242,8 @@ bool TunBridge::divert(ConstBytes read) {
   if (const auto* error = std::get_if<Unreachable>(&kind)) {  // a firewall rejects a connection
     flow.flow = error->flow;
   } else if (const auto* segment = std::get_if<TcpSegment>(&kind)) {
-    if (is_initial_syn(segment->flags)) return false;  // even if it reuses a flow's ports
+    // It starts a new connection even if it reuses the ports of a flow.
+    if (is_initial_syn(segment->flags)) return take_unanswered(*packet, *segment);
     flow.flow = segment->flow;
     if (segment->has(dataplane::kTcpSyn | dataplane::kTcpRst)) {
       ByteVector syn = take_offered(flow);
@@ -244,6 +255,22 @@ bool TunBridge::divert(ConstBytes read) {
   }
   if (!stack_.role_in(flow)) return false;
   write_to_stack({&read, 1});
+  return true;
+}
+
+// A running embedded node responds to every SYN, so a repeated one suggests that it was killed. TCP
+// would keep trying for minutes, but a stream finds out within seconds.
+bool TunBridge::take_unanswered(const dataplane::TunPacket& syn, const TcpSegment& segment) {
+  if (!has_embedded_ || !is_own(syn.ip().source)) return false;
+  {
+    const std::lock_guard lock(mutex_);
+    if (!embedded_.contains(syn.ip().destination)) return false;
+    if (sent_syns_.size() == kOfferedMax) sent_syns_.clear();
+    const BoundFlow flow{syn.ip().destination, segment.flow};
+    const auto [sent, is_first] = sent_syns_.try_emplace(flow, segment.sequence);
+    if (is_first || std::exchange(sent->second, segment.sequence) != segment.sequence) return false;
+  }
+  handlers_.on_use_stream(split_segments(syn).front());
   return true;
 }
 

@@ -47,6 +47,7 @@ class TunBridge final : public forwarding::PacketDiverter {
   bool offer_to_host(ConstBytes syn);
   ByteVector take_offered(const BoundFlow& reply);
   bool handle_host_reset(const dataplane::TunPacket& reset, const BoundFlow& flow, ByteVector syn);
+  bool take_unanswered(const dataplane::TunPacket& syn, const TcpSegment& segment);
   bool handle_icmp(ConstBytes packet);
   void write_to_stack(std::span<const ConstBytes> parts);
 
@@ -57,10 +58,13 @@ class TunBridge final : public forwarding::PacketDiverter {
   ByteVector buffer_;
 
   std::atomic<bool> has_ports_{false};
+  std::atomic<bool> has_embedded_{false};
   mutable std::mutex mutex_;  // guards the following
   std::vector<Address> addresses_;
   std::set<std::uint16_t> ports_;
   std::map<BoundFlow, ByteVector> offered_;  // by the flow at the sender of the SYN
+  std::set<Address> embedded_;  // those that have asked for a stream; at most kOfferedMax
+  std::map<BoundFlow, std::uint32_t> sent_syns_;  // their sequence numbers; likewise
 };
 
 }  // namespace ginnel::gateway
