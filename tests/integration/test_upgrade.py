@@ -319,7 +319,9 @@ def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server
     ready, _, _ = select.select([listener, near], [], [], TIMEOUT)
     assert ready, "the connection hangs"
     if near in ready:
-        eventually("the new side reports a version error", lambda: "E_VERSION" in log_of(mixed.alice).read_text())
+        # An incoming connection is refused by the daemon, before `serve` sees it.
+        log = log_of(client) if client is mixed.alice else Path(server.log)
+        eventually("the new side reports a version error", lambda: "E_VERSION" in log.read_text())
         return
     far = exit_stack.enter_context(listener.accept()[0])
     far.settimeout(TIMEOUT)
