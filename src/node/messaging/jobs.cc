@@ -162,7 +162,10 @@ void MessageSender::track_durable(Instant now, Record& record) {
 // Returns the unused credit of the consumers that have a free slot.
 std::size_t MessageSender::idle_capacity(Instant now, const Record& job) {
   Consumers consumers = subscriptions_.candidates(now, job.peer_text, job.key());
-  std::erase_if(consumers, [](const auto& node) { return node.has_clock_conflict; });
+  std::erase_if(consumers, [&](const auto& node) {
+    // Compatibility with 0.3: such a consumer cannot take a job with headers, however idle it is.
+    return node.has_clock_conflict || (!job.headers.empty() && !grants_credit(node.id));
+  });
   prefer_healthy(now, job, consumers);
   std::size_t capacity = 0;
   for (const ChannelDirectory::Listener& node : consumers) {

@@ -403,7 +403,7 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
 
 void MessageSender::pump(Instant now) {
   if (should_dispatch_) dispatch_jobs(now);
-  if (std::exchange(should_resume_, false)) resume(now);
+  while (std::exchange(should_resume_, false)) resume(now);
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();
 }
