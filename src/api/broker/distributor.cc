@@ -290,8 +290,12 @@ void Distributor::deliver(Instant now, OpenRecord next,
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
     return true;
   });
-  if (recipients.empty() && open->is_lent) core_.receiver().set_aside(now, record);
-  if (recipients.empty()) return;
+  if (recipients.empty()) {
+    if (open->is_lent) return core_.receiver().set_aside(now, record);
+    if (open->needs_ack && record.is_call())
+      core_.receiver().reject(record, wire::MessageNack::Code::kOverloaded);
+    return;
+  }
   open->is_incomplete = recipients.size() < subscribers.size();
   ++flows_[window].open_records;
   if (open->is_lent) ++flows_[window].lent_records;
