@@ -117,8 +117,8 @@ type Undelivered struct {
 }
 
 // OnUndelivered reports the messages that could not be delivered, in order. Unlike other handlers,
-// this one runs on the library's thread, so that Shutdown waits for it. It must not block, or use
-// the node or a Subscription.
+// this one runs on the library's thread, so that Shutdown waits for it. It must neither block nor
+// use the node.
 func (n *Node) OnUndelivered(handler func(Undelivered)) (*Subscription, error) {
 	report := newCallback(func(argument unsafe.Pointer) {
 		message := (*C.ginnel_undelivered)(argument)

@@ -4,24 +4,25 @@ package ginnel
 import "C"
 
 import (
-	"sync"
+	"sync/atomic"
 	"unsafe"
 )
 
 // Subscription keeps a handler registered until it or its node is closed.
 type Subscription struct {
-	once   sync.Once
-	cancel func()
-	closed chan struct{}
+	isClosing atomic.Bool
+	cancel    func()
+	closed    chan struct{}
 }
 
-// Close unregisters the handler, and returns nil. It does not wait for calls that have begun, so a
-// handler may use it. Messages that remain go to the channel's next subscriber.
+// Close unregisters the handler, and returns nil. A handler may call it. It does not wait for
+// running handlers, except one of OnUndelivered. Messages that remain go to the channel's next subscriber.
 func (s *Subscription) Close() error {
-	s.once.Do(func() {
+	// Not sync.Once: the first call may be waiting for a callback that makes the second.
+	if !s.isClosing.Swap(true) {
 		s.cancel()
 		close(s.closed)
-	})
+	}
 	return nil
 }
 
