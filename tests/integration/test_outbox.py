@@ -182,6 +182,33 @@ def test_all_slots_are_used_at_once(node, sink, path, channel, peer):
     assert counts == [1] * 32
 
 
+def test_job_goes_to_the_program_whose_window_has_space(api, bob, sink, workdir, channel):
+    """Three outboxes fill the receive window of a program that still has free slots."""
+    large, small, release = [], [], threading.Event()
+
+    def hold(message):
+        large.append(message.id)
+        release.wait(2 * TIMEOUT)
+
+    def work(message):
+        small.append(message.id)
+        time.sleep(0.02)  # so that the next job finds the only slot occupied
+
+    with contextlib.ExitStack() as stack:
+        first, second = (stack.enter_context(api.Node.attach(bob.dir)) for _ in range(2))
+        stack.callback(release.set)
+        first.on_message(channel, hold, concurrency=8)
+        senders = [stack.enter_context(api.Node.attach(bob.dir)) for _ in range(4)]
+        outboxes = [sender.open_outbox(Path(workdir, f"{number}.db")) for number, sender in enumerate(senders)]
+        for outbox in outboxes[:3]:
+            outbox.send("@any", channel, bytes(11 << 20))
+        wait_for("the large jobs", lambda: len(large) == 3)
+        second.on_message(channel, work)
+        ids = {outboxes[3].send("@any", channel, "x") for _ in range(20)}
+        outboxes[3].flush(TIMEOUT)
+    assert sorted(small) == sorted(ids)
+
+
 def test_hung_job_is_sent_again_after_the_longest_running_time(api, bob, sink, path, channel):
     async def main():
         counts, repeated = [], asyncio.Event()

@@ -30,10 +30,13 @@ bool Distributor::is_stuck(const Subscriber& subscriber) const {
          subscriber.overdue_jobs >= subscriber.concurrency;
 }
 
-// Removes the stuck consumers, and the ejected ones unless there are no others.
+// Removes the consumers that are stuck or whose window is full, and the ejected ones unless there
+// are no others.
 void Distributor::keep_usable(Instant now, const node::Flow& flow,
                               std::vector<Subscriber*>& consumers) const {
-  std::erase_if(consumers, [&](const Subscriber* consumer) { return is_stuck(*consumer); });
+  std::erase_if(consumers, [&](const Subscriber* consumer) {
+    return is_stuck(*consumer) || !has_capacity(*consumer, flow, kCallWindowBytes);
+  });
   const auto is_out = [&](const Subscriber* consumer) {
     return selector_.is_ejected(now, flow.key, consumer->serial);
   };
