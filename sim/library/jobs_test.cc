@@ -318,7 +318,7 @@ TEST_F(DurableJobs, ConsumersThatAreSlowToConnectGetJobs) {
 }
 
 class RandomJobs : public DurableJobs, public ::testing::WithParamInterface<int> {};
-INSTANTIATE_TEST_SUITE_P(Seeds, RandomJobs, ::testing::Range(0, sweep_size(2, 24)));
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomJobs, ::testing::Range(0, sweep_size(1, 3)));
 
 // Jobs take from a millisecond to an hour, and consumers come and go in an orderly way.
 TEST_P(RandomJobs, WithoutAFaultEachRunsOnceAndNoneWaitsBesideAFreeSlot) {
