@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/peer_spec.h"
 #include "daemon/api/node_selection.h"
 #include "daemon/daemon.h"
 #include "daemon/gateway/gateway.h"
@@ -42,6 +43,24 @@ std::string connect_response(const Result<void, Error>& outcome) {
   return "HTTP/1.1 " + std::to_string(local_api::http_status(outcome.error().code)) +
          " \r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: " +
          std::to_string(body.size()) + "\r\n\r\n" + body;
+}
+
+// A WireGuard client has no path to describe, but its user may wonder about refused connections.
+std::optional<Error> explain_wg_client(Daemon& daemon, const std::string& peer) {
+  const node::Node& node = daemon.node();
+  const PeerSpec spec =
+      PeerSpec::parse(peer, daemon.engine().startup_state().identity.enrollment.network_name);
+  const bool is_client =
+      spec.address
+          ? node.clients().holds(*spec.address) || node.wg_clients().find_by_address(*spec.address)
+          : node.clients().find(spec.name) || node.wg_clients().find_configured(spec.name);
+  if (!is_client) return std::nullopt;
+  return Error{Errc::kUnknownPeer,
+               peer +
+                   " is a WireGuard client: it has no Id, so listeners and embedded nodes refuse "
+                   "its connections; it reaches only the ordinary servers of hosts",
+               "test it with the system ping; to let it reach a listener, run on a member: ginnel "
+               "forward ADDRESS:PORT NODE:PORT"};
 }
 
 // These describe the node together with the host's routes and firewall, which follow a moment
@@ -190,7 +209,10 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
   if (routed) out.route = routed->route;
   if (routed && !routed->router) return responder.ok(doc::encode(doc::WhyAddress(out)));
   const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
-  if (!id) return responder.fail(policy_.ended_access(peer).value_or(id.error()));
+  if (!id) {
+    const auto ended = policy_.ended_access(peer);
+    return responder.fail(ended.value_or(explain_wg_client(daemon_, peer).value_or(id.error())));
+  }
   const PeerInfo info = lookup_peer(daemon_.node(), *id);
   const auto& view = daemon_.node().status();
   out.peer = name_and_address(info);
