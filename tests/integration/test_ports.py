@@ -9,12 +9,14 @@ The first of each pair has the clients. All have servers, which send their kind 
 import contextlib
 import os
 import re
+import resource
 import select
 import socket
 import struct
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -305,19 +307,38 @@ def test_concurrent_connections_in_all_directions(lab):
         assert all(pool.map(lambda case: lab.ask(*case, size=200_000), cases))
 
 
+def memory_limit_bytes():
+    limits = [os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")]
+    for line in Path("/proc/self/cgroup").read_text(encoding="utf-8").splitlines():
+        group = Path(line.split(":", 2)[2].lstrip("/"))
+        for ancestor in (group, *group.parents):
+            for name in (f"{ancestor}/memory.max", f"memory/{ancestor}/memory.limit_in_bytes"):
+                with contextlib.suppress(OSError, ValueError):
+                    limits.append(int(Path("/sys/fs/cgroup", name).read_text(encoding="ascii")))
+    return min(limits)
+
+
 @pytest.mark.slow
-def test_a_host_is_refused_at_its_limit_for_one_embedded_node(lab):
+@pytest.mark.parametrize("server, least_total, shares", [("app2", 1024, 2), ("vpn2", 512, 4), ("box2", 512, 4)])
+def test_plain_tcp_reaches_a_limit_that_follows_memory(lab, exit_stack, server, least_total, shares):
+    """With 12 GiB, one peer gets 2,048 connections to an embedded node, and 1,024 to a daemon."""
+    descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
+    exit_stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, descriptors)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors[1], descriptors[1]))
+    limit = min(max(memory_limit_bytes() // (3 << 20), least_total), 4096) // shares
     with contextlib.ExitStack() as stack:
-        def count():
-            for _ in range(600):
-                try:
-                    connection = stack.enter_context(lab.connect("vpn2", "plain", "app2", 80))
-                    yield connection.recv(100) == b"listen vpn2\n"
-                except ConnectionError:
-                    return
-        assert 500 <= sum(count()) <= 512
-        assert lab.ask("vpn2", "plain", "app", 80)
-    wait_for("the connections have ended", lambda: lab.ask("vpn2", "plain", "app2", 80))
+        connections = []
+        for _ in range(limit):
+            connections.append(stack.enter_context(lab.connect("vpn", "plain", server, 80)))
+            assert connections[-1].recv(100) == b"listen vpn\n", len(connections)
+        # A daemon drops further SYNs, like a server with a full backlog.
+        with lab.nodes["vpn"].ns.entered(), pytest.raises(ConnectionError if server == "app2" else TimeoutError):
+            socket.create_connection((lab.nodes[server].addresses[0], 80), TIMEOUT if server == "app2" else 2).close()
+        assert lab.ask("vpn", "plain", "app", 80) and lab.ask("box", "proxy", server, 80)
+        for connection in connections:
+            connection.sendall(b"x")
+        assert all(connection.recv(1) == b"x" for connection in connections)
+    wait_for("the connections have ended", lambda: lab.ask("vpn", "plain", server, 80))
 
 
 def test_an_embedded_node_refuses_udp_and_why_explains_it(lab):
@@ -348,6 +369,10 @@ def test_listeners_refuse_wireguard_clients(lab):
             assert lab.ask("phone", "plain", server, PORTS["listen"]) is None, server
     del lab.nodes["phone"]
     assert "refuse WireGuard clients" in lab.nodes["vpn2"].daemon.cli("why", "vpn")
+    assert "it refuses UDP, the system's ping, WireGuard clients" in lab.hub.cli("why", "app2")
+    for client in ("phone", values["Address"][0].split("/")[0]):
+        with pytest.raises(NodeFailed, match="listeners and embedded nodes refuse"):
+            lab.hub.cli("why", client)
 
 
 def test_plain_tcp_to_a_killed_embedded_node_fails(lab):

@@ -1,4 +1,4 @@
-// Decides whether a pool of the gateway, which has fixed limits, admits another connection.
+// Decides whether a pool of the gateway admits another connection.
 #pragma once
 #include <cstddef>
 

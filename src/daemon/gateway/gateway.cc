@@ -6,6 +6,8 @@
 #include "daemon/gateway/connection_count.h"
 #include "daemon/gateway/tun_bridge.h"
 #include "io/clock.h"
+#include "io/host.h"
+#include "io/linux/descriptor_limit.h"
 #include "io/signals_blocked.h"
 #include "runtime/bridge/socket_connection.h"
 
@@ -38,6 +40,7 @@ Result<void, Error> Gateway::open_stack() {
   auto stack = StackProcess::open(
       *loop_, drops_,
       {.mode = options_.tun ? TcpStack::Mode::kTransparent : TcpStack::Mode::kHost,
+       .limits = ConnectionLimits::derive(io::memory_limit_bytes(), io::spare_descriptors()),
        .on_accepted = std::bind_front(&Gateway::accept_inbound, this),
        .before_flow_ends = [this] { forward_from_stack(); },
        .on_failure = report_failure});
@@ -53,7 +56,15 @@ Result<void, Error> Gateway::open_stack() {
 void Gateway::open_bridge() {
   io::EventLoop& control = options_.control_loop;
   TunBridge::Handlers handlers;
-  handlers.on_use_stream = std::bind_front(&Gateway::take_over, this);
+  // A router or an exit node can send the marker from any number of addresses.
+  handlers.on_use_stream = [this, &control](const ByteVector& syn) {
+    control.post([this, syn] {
+      const Address node = dataplane::IpPacket::parse(syn)->destination;
+      if (!options_.is_member(node)) return drops_.count(Drop::kUnsupported);
+      bridge_->remember_embedded(node);
+      take_over(syn);
+    });
+  };
   handlers.on_no_listener = [this, &control](const ByteVector& syn, const ByteVector& reset) {
     control.post([this, syn, reset] {
       if (may_use_published(dataplane::IpPacket::parse(syn)->source)) return take_over(syn);
@@ -186,12 +197,13 @@ std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
 void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
   const Endpoint to{flow.local, flow.flow.local_port};
+  const ConnectionLimits& limits = stack_->limits();
   ConnectionCount count;
   if (options_.tun && !is_own(to.address)) {
     for (const auto& [id, other] : sessions_) {
       if (other.destination) count.add(other.destination == to.address, other.port == to.port);
     }
-    if (!count.admits(TcpStack::kFromHostMax, TcpStack::kFromHostPerAddressMax))
+    if (!count.admits(limits.from_host, limits.from_host_per_peer()))
       return drops_.count(Drop::kLimit);
     Entry& entry = add_session(std::nullopt, std::move(client), *dial_stream(std::nullopt, to));
     entry.destination = to.address;
@@ -202,8 +214,7 @@ void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> 
   for (const auto& [id, other] : sessions_) {
     if (other.source) count.add(other.source == source, other.port == to.port);
   }
-  if (!count.admits(TcpStack::kInboundMax, TcpStack::kInboundPerAddressMax))
-    return drops_.count(Drop::kLimit);
+  if (!count.admits(limits.inbound, limits.inbound_per_peer())) return drops_.count(Drop::kLimit);
   if (auto server = dial_served(source, to))
     add_session(source, std::move(client), *std::move(server)).port = to.port;
 }

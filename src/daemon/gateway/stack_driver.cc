@@ -141,6 +141,13 @@ bool StackDriver::handle_message(const LinkMessage& message, ConstBytes payload)
       stack_.set_listening_ports(ports);
       return true;
     }
+    case kLimits: {
+      const ConnectionLimits limits{.inbound = static_cast<std::size_t>(message.id),
+                                    .from_host = static_cast<std::size_t>(message.value)};
+      stack_.set_limits(limits);
+      link_.set_limits(limits);
+      return true;
+    }
     case kQuarantine: stack_.quarantine(message.address, Nanoseconds(message.value)); return true;
     case kDial: add_entry(message, stack_.dial(message.address, message.flow)); return true;
     case kAccept:
@@ -219,8 +226,8 @@ void StackDriver::tick() {
       link_.send({.type = LinkMessage::Type::kDropped, .id = reason, .value = count});
   }
   send_packets();
-  if (stack_.has_packets()) return;  // they may belong to a flow that has ended
-  const std::set<BoundFlow> open = stack_.open_flows();
+  std::set<BoundFlow> open = stack_.open_flows();
+  open.merge(stack_.flows_with_packets());  // the daemon would discard those of an ended flow
   std::erase_if(flows_, [&](const BoundFlow& flow) {
     if (open.contains(flow)) return false;
     link_.send({LinkMessage::Type::kFlowEnded, flow.flow, flow.local});

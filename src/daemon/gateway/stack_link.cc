@@ -10,6 +10,8 @@ namespace {
 
 // After this many, other descriptors get their turn.
 constexpr int kMessagesPerTurn = 64;
+// Room in the backlog for control messages, and for the connections that other limits cover.
+constexpr std::size_t kSpareWindows = 512;
 
 // Callers act on the reason, so only those that a TcpStack reports are passed on.
 int reset_reason(std::uint64_t value) {
@@ -50,7 +52,8 @@ void StackLink::send(const LinkMessage& message, ConstBytes payload) {
   dataplane::copy_bytes(header, queued);
   dataplane::copy_bytes(payload, Bytes(queued).subspan(header.size()));
   backlog_bytes_ += queued.size();
-  if (backlog_bytes_ > kBacklogBytesMax) has_failed_ = true;
+  const std::size_t windows = limits_.inbound + limits_.from_host + kSpareWindows;
+  if (backlog_bytes_ > windows * kWindowBytes) has_failed_ = true;
 }
 
 // A closed socket is detected by reading, so that the last messages from it are not lost.

@@ -2,6 +2,7 @@
 // SOCK_SEQPACKET socket. Both ends use this class. It never blocks, and does not trust the other
 // end. Not thread-safe.
 #pragma once
+#include "daemon/gateway/connection_limits.h"
 #include "daemon/gateway/packet_filter.h"
 #include "daemon/gateway/stream_pipe.h"
 
@@ -19,6 +20,7 @@ struct LinkMessage {
     // To the stack:
     kAddresses,   ///< The payload lists this node's addresses.
     kPorts,       ///< The payload lists the served ports.
+    kLimits,      ///< The ConnectionLimits are `id` inbound and `value` from the host.
     kQuarantine,  ///< Ignore `address` for `value` nanoseconds.
     kDial,        ///< Open `flow` from `address`, as the even `id`.
     kAccept,      ///< Accept `flow` at `address`, whose SYN is the payload.
@@ -46,13 +48,13 @@ class StackLink {
  public:
   /// Unread bytes per connection and direction. Also the largest payload.
   static constexpr std::size_t kWindowBytes = 128 << 10;
-  /// Messages that wait for the socket. Beyond this, the link fails.
-  static constexpr std::size_t kBacklogBytesMax = 2048 * kWindowBytes;
   /// Gets the messages that are not about a connection. Returns false to fail the link.
   using Handler = std::function<bool(const LinkMessage&, ConstBytes payload)>;
 
   /// `socket` must be non-blocking. Until this call, messages are queued.
   void attach(io::Fd socket);
+  /// The link fails if more messages wait for the socket than these connections can have sent.
+  void set_limits(const ConnectionLimits& limits) { limits_ = limits; }
   /// Returns to the initial state. All connections fail with ECONNABORTED.
   void reset();
   /// Returns null if `id` is in use. The connection must not outlive the link.
@@ -75,6 +77,7 @@ class StackLink {
   bool dispatch(ConstBytes bytes, const Handler& handler);
 
   io::Fd socket_;
+  ConnectionLimits limits_;
   std::map<std::uint64_t, LinkConnection*> connections_;  // those that have not failed
   std::deque<ByteVector> backlog_;
   std::size_t backlog_bytes_ = 0;

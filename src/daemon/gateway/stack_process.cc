@@ -7,6 +7,7 @@
 
 #include "base/printable.h"
 #include "base/writer.h"
+#include "daemon/gateway/connection_count.h"
 #include "daemon/gateway/stack_driver.h"
 #include "io/clock.h"
 #include "io/entropy.h"
@@ -25,6 +26,15 @@ static_assert(StackProcess::kFlowsMax < kEphemeralPorts, "dial() must find a fre
 constexpr int kStopTimeoutMs = 250;
 constexpr std::size_t kLoggedOutputBytesMax = 2048;
 constexpr int kDiscardedPacketsMax = 4096;
+
+constexpr std::size_t flows_per_peer(const ConnectionLimits& limits) {
+  return limits.inbound_per_peer() + limits.from_host_per_peer() + ConnectionCount::kReserve +
+         StackProcess::kEndedFlowsPerPeerMax;
+}
+
+constexpr ConnectionLimits kLargestLimits = ConnectionLimits::derive(UINT64_MAX, SIZE_MAX);
+static_assert(3 * flows_per_peer(kLargestLimits) < StackProcess::kFlowsMax,
+              "a peer's two addresses must leave a full share to the others");
 
 auto& count_of(auto& counts, const Flow& flow) {
   return counts[(std::size_t{flow.local_port} * 31 + flow.remote.port) % counts.size()];
@@ -54,7 +64,8 @@ StackProcess::StackProcess(io::EventLoop& loop, DropCounters& drops, Options opt
       options_(std::move(options)),
       packets_(std::move(packets)),
       first_port_(options_.mode == TcpStack::Mode::kHost ? kFirstEphemeralPort
-                                                         : kFirstTransparentPort) {}
+                                                         : kFirstTransparentPort),
+      flow_quota_({.total = kFlowsMax, .per_owner = flows_per_peer(options_.limits)}) {}
 
 StackProcess::~StackProcess() {
   stop();
@@ -80,6 +91,9 @@ void StackProcess::configure(std::vector<Address> addresses, std::set<std::uint1
 // The child does not choose the port, because the flows determine which packets it may send.
 DialResult StackProcess::dial(const Address& source, const Endpoint& to) {
   if (flows_.size() >= kFlowsMax) return Fail(ENOBUFS);
+  // The transparent stack dials at the request of a peer.
+  if (options_.mode == TcpStack::Mode::kTransparent && !flow_quota_.has_capacity(source))
+    return Fail(ENOBUFS);
   if (!is_needed_) schedule_start();
   Flow flow{.remote = to};
   do {
@@ -97,8 +111,7 @@ void StackProcess::accept(ConstBytes syn) {
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment) return;
   const BoundFlow flow{ip->destination, segment->flow};
-  if (flows_.size() >= kFlowsMax || role_in(flow) == Role::kClient)
-    return drops_.count(Drop::kLimit);
+  if (!has_space_for(flow) || role_in(flow) == Role::kClient) return drops_.count(Drop::kLimit);
   if (!is_needed_) schedule_start();
   // Repetitions of a SYN must not fill the backlog of the link.
   if (role_in(flow) && link_.has_backlog()) return;
@@ -129,13 +142,16 @@ void StackProcess::schedule_start() {
   is_needed_ = true;
   loop_.unwatch(packets_.first->fd());
   loop_.set(start_, std::max(now, kStartRate.next_allowed(starts_full_at_)));
+  link_.set_limits(limits());
+  link_.send(
+      {.type = LinkMessage::Type::kLimits, .id = limits().inbound, .value = limits().from_host});
   std::erase_if(quarantined_, [&](const auto& entry) { return entry.second <= now; });
   for (const auto& [peer, end] : quarantined_) {
     const auto remaining = static_cast<std::uint64_t>((end - now).count());
     link_.send({.type = LinkMessage::Type::kQuarantine, .address = peer, .value = remaining});
   }
   send_configuration();
-  for (const auto& [flow, role] : flows_)
+  for (const auto& [flow, entry] : flows_)
     link_.send({LinkMessage::Type::kFlowLost, flow.flow, flow.local});
 }
 
@@ -207,8 +223,7 @@ bool StackProcess::handle_accepted(const LinkMessage& message) {
   auto connection = link_.open(message.id);
   if (!connection) return false;
   const BoundFlow flow{message.address, message.flow};
-  if (options_.mode == TcpStack::Mode::kHost && flows_.size() < kFlowsMax)
-    add_flow(flow, Role::kServer);
+  if (options_.mode == TcpStack::Mode::kHost && has_space_for(flow)) add_flow(flow, Role::kServer);
   if (role_in(flow) == Role::kServer) {
     options_.on_accepted(flow, std::move(connection));
   } else {
@@ -217,15 +232,31 @@ bool StackProcess::handle_accepted(const LinkMessage& message) {
   return true;
 }
 
+// Where the transparent stack acts for a peer, the remote end is this host.
+const Address& StackProcess::peer_of(const BoundFlow& flow) const {
+  return std::ranges::count(addresses_, flow.local) > 0 ? flow.flow.remote.address : flow.local;
+}
+
+bool StackProcess::has_space_for(const BoundFlow& flow) const {
+  return flows_.contains(flow) || flow_quota_.has_capacity(peer_of(flow));
+}
+
 void StackProcess::add_flow(const BoundFlow& flow, Role role) {
   const std::lock_guard lock(mutex_);
-  if (flows_.insert_or_assign(flow, role).second) ++count_of(flow_counts_, flow.flow);
+  const auto [entry, is_new] = flows_.try_emplace(flow, FlowEntry{role, peer_of(flow)});
+  entry->second.role = role;
+  if (!is_new) return;
+  ++count_of(flow_counts_, flow.flow);
+  flow_quota_.add(entry->second.peer);
   has_flows_ = true;
 }
 
 void StackProcess::remove_flow(const BoundFlow& flow) {
   const std::lock_guard lock(mutex_);
-  if (flows_.erase(flow) > 0) --count_of(flow_counts_, flow.flow);
+  const auto entry = flows_.extract(flow);
+  if (entry.empty()) return;
+  --count_of(flow_counts_, flow.flow);
+  flow_quota_.remove(entry.mapped().peer);
   has_flows_ = !flows_.empty();
 }
 
@@ -233,7 +264,7 @@ std::optional<StackProcess::Role> StackProcess::role_in(const BoundFlow& flow) c
   if (count_of(flow_counts_, flow.flow) == 0) return std::nullopt;
   const std::lock_guard lock(mutex_);
   const auto found = flows_.find(flow);
-  return found == flows_.end() ? std::nullopt : std::optional(found->second);
+  return found == flows_.end() ? std::nullopt : std::optional(found->second.role);
 }
 
 // Returns how it ended. The child can neither delay SIGKILL nor pass its pipe to another process.

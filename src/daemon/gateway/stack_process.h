@@ -4,6 +4,7 @@
 //
 // Event loop thread only, unless noted. The child is killed when that thread ends.
 #pragma once
+#include "base/per_peer_quota.h"
 #include "base/token_bucket.h"
 #include "daemon/gateway/stack_link.h"
 #include "daemon/gateway/tcp_stack.h"
@@ -21,12 +22,16 @@ class StackProcess {
   /// Further addresses are not quarantined.
   static constexpr std::size_t kQuarantinedMax = 1024;
   /// Beyond this, dial() fails and inbound connections are reset.
-  static constexpr std::size_t kFlowsMax = 8192;
+  static constexpr std::size_t kFlowsMax = 16'000;
+  /// The stack reports ended and refused flows only at a tick. One peer may therefore have this
+  /// many flows beyond its ConnectionLimits, after which its SYNs are dropped.
+  static constexpr std::size_t kEndedFlowsPerPeerMax = 1024;
 
   enum class Role : std::uint8_t { kClient, kServer };
 
   struct Options {
     TcpStack::Mode mode;
+    ConnectionLimits limits{};
     std::function<void(const BoundFlow&, std::unique_ptr<Connection>)> on_accepted;
     /// The last chance to read a flow's packets from device() while role_in() finds it.
     std::function<void()> before_flow_ends;
@@ -49,6 +54,7 @@ class StackProcess {
   /// Call at the end of each loop iteration. May wake connections.
   void flush();
 
+  const ConnectionLimits& limits() const { return options_.limits; }
   /// Exchanges packets with the stack, across restarts. Thread-safe.
   const io::Tun& device() const { return *packets_.second; }
   /// Whether any connection is open. Thread-safe.
@@ -57,6 +63,11 @@ class StackProcess {
   std::optional<Role> role_in(const BoundFlow& flow) const;
 
  private:
+  struct FlowEntry {
+    Role role;
+    Address peer;  // whose share it uses
+  };
+
   StackProcess(io::EventLoop& loop, DropCounters& drops, Options options, io::Tun::Pair packets);
   Result<void, Error> start_on_demand();
   void discard_traffic();
@@ -66,6 +77,8 @@ class StackProcess {
   Result<void, Error> spawn();
   bool handle_message(const LinkMessage& message);
   bool handle_accepted(const LinkMessage& message);
+  const Address& peer_of(const BoundFlow& flow) const;
+  bool has_space_for(const BoundFlow& flow) const;
   void add_flow(const BoundFlow& flow, Role role);
   void remove_flow(const BoundFlow& flow);
   std::string kill_child();
@@ -88,12 +101,13 @@ class StackProcess {
   io::Alarm start_ = loop_.add_alarm([this] { start(); });
   std::optional<io::ChildProcess> child_;
   StackLink link_;
+  PerPeerQuota<Address> flow_quota_;
 
   std::atomic<bool> has_flows_{false};
   mutable std::mutex mutex_;  // held to change flows_, and by other threads to read it
-  std::map<BoundFlow, Role> flows_;
+  std::map<BoundFlow, FlowEntry> flows_;
   // Counts the flows by a hash of their ports, to keep almost all other traffic away from the lock.
-  std::array<std::atomic<std::uint16_t>, 4096> flow_counts_{};
+  std::array<std::atomic<std::uint16_t>, 32768> flow_counts_{};
 };
 
 }  // namespace ginnel::gateway

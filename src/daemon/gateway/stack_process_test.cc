@@ -14,6 +14,7 @@
 #include "daemon/gateway/stack_driver.h"
 #include "daemon/gateway/testing/stack_peer.h"
 #include "daemon/gateway/tun_bridge.h"
+#include "dataplane/icmp.h"
 #include "io/clock.h"
 
 namespace ginnel::gateway::testing {
@@ -163,6 +164,59 @@ TEST_F(StackProcessTest, BridgePassesOnlyTheSegmentsOfDialedFlows) {
   vnet.csum_offset = 2;
   vnet.write(checksum_over_port);
   EXPECT_FALSE(passes(checksum_over_port));
+}
+
+// The child starts only when the loop runs, so no flow ends before that.
+TEST_F(StackProcessTest, OnePeerCannotFillTheFlowTable) {
+  const auto accepts = [&](const Endpoint& from, const Endpoint& to) {
+    stack->accept(Segment{.from = from, .to = to, .flags = kSyn}.packet());
+    return stack->role_in({to.address, {to.port, from}}).has_value();
+  };
+  const Address embedded = Address::v4(10, 66, 0, 3), other = Address::v4(10, 66, 0, 4);
+  for (std::uint16_t port = 1; port <= StackProcess::kFlowsMax; ++port) {
+    accepts({kPeerAddress, port}, {kOwnAddress, kServedPort});
+    accepts({kOwnAddress, port}, {embedded, kServedPort});  // as quoted in a forged ICMP error
+  }
+  EXPECT_TRUE(accepts({other, 1}, {kOwnAddress, kServedPort}));
+  EXPECT_TRUE(accepts({kOwnAddress, 1}, {other, kServedPort}));
+  EXPECT_TRUE(stack->dial(kOwnAddress, {other, 22}));
+  EXPECT_FALSE(accepts({kPeerAddress, 60000}, {kOwnAddress, kServedPort}));
+  EXPECT_FALSE(accepts({kOwnAddress, 60000}, {embedded, kServedPort}));
+
+  // The refused flows end, although nothing reads the packets of the others.
+  EXPECT_TRUE(
+      run_until([&] { return accepts({kPeerAddress, 60000}, {kOwnAddress, kServedPort}); }));
+}
+
+TEST_F(StackProcessTest, BridgeRemembersNewEmbeddedNodesWhenItsTableIsFull) {
+  const io::Tun::Pair tun = *io::Tun::open_socket_pair();
+  TunBridge bridge(*stack, *tun.first, drops, {.on_use_stream = [](const ByteVector&) {}});
+  bridge.configure({kOwnAddress}, {});
+  const auto syn_to = [](const Address& node) {
+    return Segment{.from = {kOwnAddress, kSourcePort}, .to = {node, 80}, .flags = kSyn}.packet();
+  };
+  const auto takes_repeated_syn = [&](const Address& node) {
+    const ByteVector read = dataplane::testing::as_plain_tun_read(syn_to(node));
+    return !bridge.divert(read) && bridge.divert(read);
+  };
+  const auto send_marker = [&](const Address& node) {
+    const ByteVector syn = syn_to(node);
+    dataplane::IcmpErrorGenerator icmp;
+    const ConstBytes error = icmp.use_stream(syn, *dataplane::IpPacket::parse(syn));
+    constexpr std::size_t kSplit = dataplane::kVnetHeaderBytes;
+    return bridge.divert_received(std::array{error.first(kSplit), error.subspan(kSplit)});
+  };
+  // An exit node can forge any source, so the marker alone proves nothing.
+  const Address forged = Address::v4(203, 0, 113, 1);
+  EXPECT_TRUE(send_marker(forged));
+  EXPECT_FALSE(takes_repeated_syn(forged));
+
+  for (std::size_t i = 0; i < TunBridge::kOfferedMax; ++i) {
+    const auto high = static_cast<std::uint8_t>(i >> 8), low = static_cast<std::uint8_t>(i);
+    bridge.remember_embedded(Address::v4(10, 67, high, low));
+  }
+  bridge.remember_embedded(kPeerAddress);
+  EXPECT_TRUE(takes_repeated_syn(kPeerAddress));
 }
 
 TEST_F(StackProcessTest, SandboxDeniesFilesSocketsAndOtherProcesses) {

@@ -21,6 +21,9 @@ static_assert(TcpStack::kTickInterval == std::chrono::milliseconds(TCP_TMR_INTER
 constexpr Nanoseconds kProbeInterval = 5s;
 // Bounds the memory behind each out-of-order segment.
 constexpr std::size_t kInputPacketBytesMax = 1500;
+// Marks the connections in from_host_, since a lookup for each would make every SYN expensive. lwIP
+// itself uses priorities only when it runs out of memory.
+constexpr u8_t kFromHostPriority = TCP_PRIO_NORMAL + 1;
 
 void initialize_lwip() {
   static bool is_initialized = false;
@@ -268,6 +271,9 @@ void TcpStack::accept(ConstBytes syn) {
   const std::uint16_t port = segment->flow.local_port;
   if (!listeners_.contains(port)) listeners_[port] = listen(port);
   handle_segment(syn, ip->destination, *segment);
+  if (!is_from_host) return;
+  if (tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, ip->destination, segment->flow))
+    tcp_setprio(pcb, kFromHostPriority);
 }
 
 bool TcpStack::admit_from_host(const BoundFlow& flow) {
@@ -275,10 +281,11 @@ bool TcpStack::admit_from_host(const BoundFlow& flow) {
     ConnectionCount count;
     for (const BoundFlow& other : from_host_)
       count.add(other.local == flow.local, other.flow.local_port == flow.flow.local_port);
-    return count.admits(kFromHostMax, kFromHostPerAddressMax);
+    return count.admits(limits_.from_host, limits_.from_host_per_peer());
   };
   if (from_host_.contains(flow)) return true;
-  if (!has_space()) forget_ended_flows();
+  // The sweep is too expensive to repeat for each SYN of a flood.
+  if (!has_space() && !std::exchange(has_swept_, true)) forget_ended_flows();
   return has_space() && from_host_.insert(flow).second;
 }
 
@@ -315,6 +322,18 @@ std::set<BoundFlow> TcpStack::open_flows() const {
   std::set<BoundFlow> out;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next)
     out.insert({from_lwip(pcb->local_ip), flow_of(*pcb)});
+  return out;
+}
+
+std::set<BoundFlow> TcpStack::flows_with_packets() const {
+  std::set<BoundFlow> out;
+  for (const ByteVector& packet : packets_) {
+    const auto ip = dataplane::IpPacket::parse(packet);
+    if (!ip || ip->protocol != dataplane::kProtocolTcp) continue;
+    const ConstBytes tcp = ConstBytes(packet).subspan(ip->header_bytes);
+    const Endpoint remote{ip->destination, dataplane::u16be_at(tcp, 2)};
+    out.insert({ip->source, {dataplane::u16be_at(tcp, 0), remote}});
+  }
   return out;
 }
 
@@ -395,11 +414,11 @@ bool TcpStack::has_capacity(const Address& peer, std::uint16_t server_port) {
   ConnectionCount count;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (mode_ == Mode::kHost && !pcb->listener) continue;
-    if (from_host_.contains({from_lwip(pcb->local_ip), flow_of(*pcb)})) continue;
+    if (pcb->prio == kFromHostPriority) continue;
     count.add(peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer,
               pcb->local_port == server_port || pcb->remote_port == server_port);
   }
-  if (count.admits(kInboundMax, kInboundPerAddressMax)) return true;
+  if (count.admits(limits_.inbound, limits_.inbound_per_peer())) return true;
   drops_.count(Drop::kLimit);
   return false;
 }
@@ -442,7 +461,11 @@ void TcpStack::tick() {
 bool TcpStack::needs_ticks() const {
   return tcp_active_pcbs || tcp_tw_pcbs || !quarantined_.empty();
 }
-void TcpStack::flush_acks() { tcp_fasttmr(); }
+
+void TcpStack::flush_acks() {
+  has_swept_ = false;
+  tcp_fasttmr();
+}
 
 std::optional<TcpStack::Accepted> TcpStack::poll_accepted() { return pop_first(accepted_); }
 std::optional<ByteVector> TcpStack::poll_packet() { return pop_first(packets_); }

@@ -14,6 +14,7 @@
 
 #include "base/rng.h"
 #include "daemon/gateway/connection.h"
+#include "daemon/gateway/connection_limits.h"
 #include "daemon/gateway/drops.h"
 #include "daemon/gateway/packet_filter.h"
 #include "dataplane/tun_packet.h"
@@ -29,13 +30,6 @@ class TcpStack {
   /// lwIP has no path MTU discovery, and the tunnel carries packets of this size on any path.
   static constexpr std::uint16_t kMtuBytes = 1280;
   static constexpr Nanoseconds kTickInterval = 250ms;
-  /// Inbound connections, including half-open and closing ones. Further SYNs are dropped.
-  static constexpr std::size_t kInboundMax = 512;
-  static constexpr std::size_t kInboundPerAddressMax = 128;
-  /// Connections from this host that accept() takes in another node's place. Further ones are
-  /// reset.
-  static constexpr std::size_t kFromHostMax = 1024;
-  static constexpr std::size_t kFromHostPerAddressMax = 512;
   /// Beyond this, the oldest connections leave TIME-WAIT early.
   static constexpr std::size_t kTimeWaitMax = 512;
   /// Segments per connection. Beyond this, they are discarded and must be retransmitted.
@@ -60,6 +54,8 @@ class TcpStack {
   TcpStack(const TcpStack&) = delete;
   ~TcpStack();
 
+  /// Applies to new connections.
+  void set_limits(const ConnectionLimits& limits) { limits_ = limits; }
   /// Takes this node's address of each family. In Mode::kHost, connections of a previous one fail.
   void set_addresses(const std::vector<Address>& addresses);
   /// Other ports refuse new connections. Established connections are not affected.
@@ -75,6 +71,8 @@ class TcpStack {
   void reset_lost_flow(const Address& local, const Flow& flow);
   /// Excludes those in TIME-WAIT.
   std::set<BoundFlow> open_flows() const;
+  /// The flows, open or not, whose segments wait for poll_packet().
+  std::set<BoundFlow> flows_with_packets() const;
 
   /// The address of the peer that is responsible for an incoming packet.
   const Address& peer_of(const Address& destination, const Address& source) const;
@@ -109,12 +107,14 @@ class TcpStack {
 
   DropCounters& drops_;
   const Mode mode_;
+  ConnectionLimits limits_;
   std::unique_ptr<netif> interface_;
   std::vector<Address> node_addresses_;
   std::vector<Address> addresses_;  // the same, or in Mode::kTransparent the assumed one
   std::map<std::uint16_t, tcp_pcb*> listeners_;
   std::map<Address, Nanoseconds> quarantined_;  // the time that remains
   std::set<BoundFlow> from_host_;
+  bool has_swept_ = false;  // whether this batch has removed the ended flows from from_host_
   std::deque<Accepted> accepted_;
   std::deque<ByteVector> packets_;
 };

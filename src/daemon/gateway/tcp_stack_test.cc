@@ -63,7 +63,8 @@ TEST_F(TcpStackTest, RefusesPortsThatAreNotServed) {
 
 TEST_F(TcpStackTest, LimitsHalfOpenConnectionsPerAddressAndInTotal) {
   for (std::uint8_t host = 2; host < 6; ++host)
-    EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, host)), TcpStack::kInboundPerAddressMax);
+    EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, host)),
+              ConnectionLimits().inbound_per_peer());
   // The reserve is for the first connections to another port, or of another peer.
   stack.set_listening_ports({Segment().to.port, 81});
   EXPECT_TRUE(
@@ -75,7 +76,30 @@ TEST_F(TcpStackTest, LimitsHalfOpenConnectionsPerAddressAndInTotal) {
   EXPECT_EQ(reserved, ConnectionCount::kReserve);
   run_for(30s);
   EXPECT_FALSE(stack.needs_ticks());
-  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), TcpStack::kInboundPerAddressMax);
+  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), ConnectionLimits().inbound_per_peer());
+}
+
+TEST_F(TcpStackTest, LimitsFollowMemoryAndDescriptors) {
+  const auto per_peer = [&](std::uint64_t memory_bytes, std::size_t descriptors) {
+    run_for(30s);
+    stack.set_limits(ConnectionLimits::derive(memory_bytes, descriptors));
+    std::size_t out = 0;
+    for (std::uint16_t port = 1; exchange({.from = {kPeerAddress, port}, .flags = kSyn}); ++port)
+      ++out;
+    return out;
+  };
+  EXPECT_EQ(per_peer(64 << 20, 50'000), 128u);
+  EXPECT_EQ(per_peer(3ull << 30, 50'000), 256u);
+  EXPECT_EQ(per_peer(1ull << 40, 50'000), 1024u);
+  EXPECT_EQ(per_peer(1ull << 40, 700), 128u);
+}
+
+TEST_F(TcpStackTest, ReportsTheFlowsOfQueuedPackets) {
+  inject(Segment{.from = {kPeerAddress, 7}, .to = {kOwnAddress, 81}, .flags = kSyn}.packet());
+  EXPECT_TRUE(stack.open_flows().empty());
+  EXPECT_TRUE(stack.flows_with_packets().contains({kOwnAddress, {81, {kPeerAddress, 7}}}));
+  last_sent();
+  EXPECT_TRUE(stack.flows_with_packets().empty());
 }
 
 TEST_F(TcpStackTest, LimitsTimeWaitAndAllowsPortReuse) {
@@ -288,7 +312,7 @@ TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
     while (auto dialed = host.stack.dial(source, {++port, service}))
       connections.push_back(*std::move(dialed));
   }
-  ASSERT_EQ(connections.size(), 2 * TcpStack::kInboundPerAddressMax);
+  ASSERT_EQ(connections.size(), 2 * ConnectionLimits().inbound_per_peer());
   for (const auto& connection : connections) {
     const ByteVector syn = host.stack.poll_packet().value();
     const Endpoint from{dataplane::IpPacket::parse(syn)->source, dataplane::u16be_at(syn, 20)};

@@ -81,7 +81,7 @@ std::vector<ByteVector> split_segments(const dataplane::TunPacket& packet) {
 TunBridge::TunBridge(const StackProcess& stack, const io::Tun& tun, DropCounters& drops,
                      Handlers handlers)
     : stack_(stack), tun_(tun), drops_(drops), handlers_(std::move(handlers)) {
-  const int bytes = TcpStack::kInboundMax * UINT16_MAX;
+  const int bytes = static_cast<int>(stack.limits().inbound * UINT16_MAX);
   (void)::setsockopt(stack.device().fd(), SOL_SOCKET, SO_SNDBUFFORCE, &bytes, sizeof bytes);
 }
 
@@ -90,6 +90,15 @@ void TunBridge::configure(std::vector<Address> addresses, std::set<std::uint16_t
   addresses_ = std::move(addresses);
   ports_ = std::move(ports);
   has_ports_ = !ports_.empty();
+}
+
+// A running node that has been forgotten returns with its next connection.
+void TunBridge::remember_embedded(const Address& node) {
+  const std::lock_guard lock(mutex_);
+  const auto next = std::next(embedded_.insert(node).first);
+  if (embedded_.size() > kOfferedMax)
+    embedded_.erase(next == embedded_.end() ? embedded_.begin() : next);
+  has_embedded_ = true;
 }
 
 bool TunBridge::is_own(const Address& address) const {
@@ -221,11 +230,6 @@ bool TunBridge::handle_icmp(ConstBytes packet) {
   const PacketKind kind = kind_of(syn, *quoted);
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment || !is_initial_syn(segment->flags) || !is_own(quoted->source)) return false;
-  {
-    const std::lock_guard lock(mutex_);
-    if (embedded_.size() < kOfferedMax) embedded_.insert(ip->source);
-    has_embedded_ = true;
-  }
   handlers_.on_use_stream(to_vector(syn.first(quoted->size)));
   return true;
 }

@@ -2,9 +2,8 @@
 // kinds of flows (docs/design/ports.md):
 //
 //  - The stack connects to this host on behalf of a peer, by writing the packets that the peer
-//  would
-//    have sent. The host's firewall, its NAT rules and the service therefore see the peer's address
-//    on the usual interface.
+//    would have sent. The host's firewall, its NAT rules and the service therefore see the peer's
+//    address on the usual interface.
 //  - This host connects to a node without an IP stack, which has responded to the SYN with
 //    dataplane::kUseStreamMarker. The stack accepts the connection in that node's place.
 //  - A peer connects to a published port, on which this host's kernel has no listener. The stack
@@ -34,6 +33,9 @@ class TunBridge final : public forwarding::PacketDiverter {
 
   /// Sets this node's addresses and published ports.
   void configure(std::vector<Address> addresses, std::set<std::uint16_t> ports);
+  /// Passes the SYNs that the host repeats to this node to on_use_stream. Beyond kOfferedMax nodes,
+  /// one is forgotten. Thread-safe.
+  void remember_embedded(const Address& node);
   /// Passes on the segments of open flows. Call when the stack's device is readable.
   void forward_from_stack();
   bool divert(ConstBytes read) override;
