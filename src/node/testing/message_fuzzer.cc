@@ -154,6 +154,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"DIRECTORY", &MessageFuzzer::update},
       {"WATCH", &MessageFuzzer::watch},
       {"PROFILE", &MessageFuzzer::profile},
+      {"ANNOUNCE", &MessageFuzzer::announce},
       {"HEALTH", &MessageFuzzer::health},
       {"SIGHTINGS_REQUEST", &MessageFuzzer::sightings_request},
       {"SIGHTINGS", &MessageFuzzer::sightings},

@@ -319,6 +319,9 @@ class MessageFuzzer {
                              {{random_identity().id(), static_cast<directory::Parts>(small())}}});
   }
   void profile(Impostor& to) { to.send(make_profile()); }
+  void announce(Impostor& to) {
+    to.send(wire::ControlType::kAnnounce, directory::encode(directory::Announce{rng_.below(3)}));
+  }
   void resync_request(Impostor& to) {
     to.send(wire::ControlType::kResyncRequest, records::encode(rng_.below(9)));
   }

@@ -156,6 +156,8 @@ TEST(BodyVectors, Directory) {
   const ByteVector profile =
       directory::encode(Profile{true, Member{2, {std::byte{3}}, false}, set});
   expect_bytes("PROFILE", profile);
+  expect_bytes("ANNOUNCE", directory::encode(Announce{300}));
+  expect_bytes("DIRECTORY, announced", directory::encode(Update{Announced{300}}));
   const std::vector<Key> keys{id_key(node_id()), name_key("bob"), address_key(kExampleHost),
                               tag_key("role=db"), owner_key("ann")};
   expect_bytes("WATCH", directory::encode(Watch{7,
