@@ -120,8 +120,8 @@ def test_command_answers_a_memberlists_query(api, members):
     with subprocess.Popen(command) as responder, api.Memberlist("asker", ANY_PORT) as asker:
         try:
             asker.join(a.address)
-            asker.gossip().on_query("greeting", lambda query: query.data)
-            wait_for("both responses", lambda: asker.gossip().query("greeting", "hi", 2, max_responses=2).responses ==
+            asker.on_query("greeting", lambda query: query.data)
+            wait_for("both responses", lambda: asker.query("greeting", "hi", 2, max_responses=2).responses ==
                      {"a": b"hi asker\n", "asker": b"hi"})
         finally:
             responder.terminate()
