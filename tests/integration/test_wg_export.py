@@ -20,7 +20,7 @@ ERRORS = [
      "  -> to give that client a new key or gateway, add --replace\n"),
     ("export hub --replace", 5,
      "ginnel: wg export: no WireGuard client is named hub [E_UNKNOWN_PEER]\n"
-     "  -> run `ginnel nodes` to list clients\n"),
+     "  -> ginnel --dir DIR nodes\n"),
     ("export hub", 1,
      PREFIX + "hub cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
     (f"export tablet --public-key {KEY}", 1,
@@ -100,7 +100,7 @@ def test_rotating_the_gateways_key_needs_confirmation(hub, phone):
 def test_errors(hub, phone):
     for line, code, text in ERRORS:
         result = wg(hub, line)
-        assert (result.returncode, result.stderr, result.stdout) == (code, text, ""), line
+        assert (result.returncode, result.stderr.replace(str(hub.dir), "DIR"), result.stdout) == (code, text, ""), line
     assert "tablet" not in hub.run("peers")
 
 
