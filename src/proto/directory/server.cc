@@ -254,7 +254,7 @@ bool Server::handle_announce(Instant now, const Id& id, ConstBytes body) {
 // received the entry is to be able to use it.
 void Server::repeat_entry(Instant now, const Id& id) {
   const auto found = barriers_.find(id);
-  if (found == barriers_.end() || found->second.awaits != Barrier::Awaits::kProfile) return;
+  if (found == barriers_.end() || found->second.awaits != Barrier::Awaits::kLatestProfile) return;
   found->second.awaits = Barrier::Awaits::kAnnouncement;
   change(now, id, {kBothParts}, [](Node&) {});
 }

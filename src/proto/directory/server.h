@@ -128,9 +128,9 @@ class Server {
   };
   // An Announce that has not been answered. A node has at most one.
   struct Barrier {
-    enum class Awaits { kProfile, kAnnouncement, kWatchers };
+    enum class Awaits { kLatestProfile, kAnnouncement, kWatchers };
     std::uint64_t version = 0;
-    Awaits awaits = Awaits::kProfile;
+    Awaits awaits = Awaits::kLatestProfile;
     std::set<Id> watchers{};  // those that may lack the entry
   };
   // Each node has several rows, so they refer to its Id in `nodes_` instead of copying it.

@@ -24,9 +24,9 @@ class TransportDetector {
     if (first >= 0x80) {  // RTP, or fully encrypted
       evidence_ = 0;
     } else if (step == 0 || step == 1) {  // a message type or a counter
-      evidence_ -= evidence_ > 0;
-    } else {
-      evidence_ += evidence_ < 2 * kEvidenceMin;
+      if (evidence_ > 0) --evidence_;
+    } else if (evidence_ < 2 * kEvidenceMin) {
+      ++evidence_;
     }
     return evidence_ >= kEvidenceMin;
   }
