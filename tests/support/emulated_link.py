@@ -18,14 +18,14 @@ serial = 0
 
 
 class EmulatedLink:
-    def __init__(self, program, *steps, seed=1, real_time=False):
+    def __init__(self, program, *steps, seed=1, real_time=False, offloads=False):
         global serial
         serial += 1
         prefix = f"gl{os.getpid()}x{serial}-"
         self.near, self.far = Namespace(prefix + "near"), Namespace(prefix + "far")
         self.peers = [SimpleNamespace(ns=self.near, name="peer", addresses=[NEAR])]
         self.hubs = [SimpleNamespace(ns=self.far, name="hub", addresses=[FAR])]
-        self.command = [program, f"--seed={seed}", *(["--real-time"] if real_time else []),
+        self.command = [program, f"--seed={seed}", *["--real-time"] * real_time, *["--offloads"] * offloads,
                         f"{self.near.name}={NEAR}", f"{self.far.name}={FAR}", *steps]
         self.emulator = None
 

@@ -23,9 +23,9 @@ std::string to_json(const char* name, const Histogram& histogram) {
   return out.data();
 }
 
-std::string to_json(const char* name, const Counts& counts) {
+std::string to_json(const char* name, const Counts& counts, const TunBridge::Calls& calls) {
   std::string out = std::string("\"") + name + "\": {";
-  const std::array<std::pair<const char*, std::uint64_t>, 9> numbers{
+  const std::array<std::pair<const char*, std::uint64_t>, 11> numbers{
       {{"offered", counts.offered},
        {"offered_bytes", counts.offered_bytes},
        {"delivered", counts.delivered},
@@ -34,7 +34,9 @@ std::string to_json(const char* name, const Counts& counts) {
        {"queue_full", counts.queue_full},
        {"lost", counts.lost},
        {"reordered", counts.reordered},
-       {"duplicated", counts.duplicated}}};
+       {"duplicated", counts.duplicated},
+       {"reads", calls.reads},
+       {"writes", calls.writes}}};
   for (const auto& [key, number] : numbers) {
     out += std::string("\"") + key + "\": " + std::to_string(number) + ", ";
   }
@@ -108,8 +110,8 @@ std::string LinkServer::report() {
   const auto faults = bridge_.take_faults();
   const auto milliseconds = microseconds(now - std::exchange(last_report_, now)) / 1000;
   return "{\"ms\": " + std::to_string(milliseconds) + ", " +
-         to_json("uplink", bridge_.direction(0).take_counts()) + ", " +
-         to_json("downlink", bridge_.direction(1).take_counts()) + ", " +
+         to_json("uplink", bridge_.direction(0).take_counts(), bridge_.take_calls(0)) + ", " +
+         to_json("downlink", bridge_.direction(1).take_counts(), bridge_.take_calls(1)) + ", " +
          to_json("late_us", faults.lateness) +
          ", \"dropped_by_emulator\": " + std::to_string(faults.dropped) + "}";
 }

@@ -34,11 +34,25 @@ Result<void, Error> enlarge_queue(const std::string& device) {
   return {};
 }
 
+// Returns how many of the leading segments arrive as one batch, or are all dropped.
+std::size_t count_together(std::span<const Verdict> verdicts) {
+  const Verdict& first = verdicts.front();
+  std::size_t count = 1;
+  for (; count < verdicts.size(); ++count) {
+    const Verdict& next = verdicts[count];
+    const bool is_in_order = next.at >= verdicts[count - 1].at;
+    const bool is_close = next.at - first.at <= TunBridge::kBatchSpanMax;
+    // Duplicating a batch would also reorder its segments.
+    if (next.copies != first.copies || next.copies > 1 || !is_in_order || !is_close) break;
+  }
+  return count;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& address,
-                                                 const std::string& name) {
-  auto tun = io::Tun::open({.name = name, .offloads = false});
+                                                 const std::string& name, bool offloads) {
+  auto tun = io::Tun::open({.name = name, .offloads = offloads});
   if (!tun) return tun;
   const auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
@@ -48,6 +62,12 @@ Result<std::unique_ptr<io::Tun>, Error> open_tun(const io::InterfaceAddress& add
   if (!result) return Fail(result.error());
   return tun;
 }
+
+TunBridge::TunBridge(Ends ends, std::array<LinkModel, 2> directions)
+    : ends_(std::move(ends)),
+      directions_(std::move(directions)),
+      buffer_(io::kTunBufferBytes),
+      coalescer_({.tcp = true, .udp = true}) {}
 
 bool TunBridge::is_later(const InFlightPacket& a, const InFlightPacket& b) {
   return a.at != b.at ? a.at > b.at : a.sequence > b.sequence;
@@ -81,28 +101,68 @@ bool TunBridge::read_some(std::size_t direction) {
   for (int i = 0; i < kReadBatch; ++i) {
     const io::TunResult got = ends_[direction]->read(buffer_);
     if (got.status != io::TunStatus::kOk) return false;
-    const ConstBytes packet = ConstBytes(buffer_).first(got.size);
-    enqueue(directions_[direction].submit(io::now(), got.size - io::kVnetHeaderBytes), direction,
-            packet);
+    ++calls_[direction].reads;
+    submit(direction, ConstBytes(buffer_).first(got.size));
   }
   return true;
 }
 
-void TunBridge::enqueue(const Verdict& verdict, std::size_t direction, ConstBytes packet) {
-  if (verdict.copies == 0) return;
-  if (in_flight_.size() >= kInFlightMax) {
+void TunBridge::submit(std::size_t direction, ConstBytes read) {
+  const auto batch = dataplane::TunPacket::parse(read);
+  if (!batch) {
     ++faults_.dropped;
     return;
   }
-  if (free_.empty()) {
-    free_.push_back(packets_.size());
-    packets_.emplace_back();
+  const Instant now = io::now();
+  verdicts_.clear();
+  for (std::size_t i = 0; i < batch->segments(); ++i) {
+    verdicts_.push_back(directions_[direction].submit(now, batch->segment_bytes(i)));
   }
-  const std::size_t slot = free_.back();
-  free_.pop_back();
-  packets_[slot].assign(packet.begin(), packet.end());
-  in_flight_.push_back({verdict.at, sequence_++, slot, static_cast<std::uint8_t>(direction),
-                        static_cast<std::uint8_t>(verdict.copies)});
+  for (std::size_t first = 0, count = 0; first < verdicts_.size(); first += count) {
+    count = count_together(std::span(verdicts_).subspan(first));
+    const Verdict& last = verdicts_[first + count - 1];
+    if (last.copies == 0) continue;
+    if (count == verdicts_.size()) {
+      enqueue(std::span(&read, 1), count, last, direction);
+    } else {
+      enqueue_part(*batch, first, count, last, direction);
+    }
+  }
+}
+
+// Makes a smaller batch of `count` segments, by splitting them off and joining them again.
+void TunBridge::enqueue_part(const dataplane::TunPacket& batch, std::size_t first,
+                             std::size_t count, const Verdict& verdict, std::size_t direction) {
+  const std::size_t stride = batch.segment_bytes(0);
+  segments_.resize(count * stride);
+  for (std::size_t i = 0; i < count; ++i) {
+    const Bytes space = Bytes(segments_).subspan(i * stride, stride);
+    const Bytes segment = space.first(batch.write_segment(first + i, space));
+    const auto ip = dataplane::IpPacket::parse(segment);
+    if (ip && !coalescer_.full()) {
+      coalescer_.add(segment, *ip);
+    } else {
+      ++faults_.dropped;
+    }
+  }
+  const std::size_t writes = coalescer_.finish();
+  for (std::size_t i = 0; i < writes; ++i) {
+    enqueue(coalescer_.parts(i), count / writes, verdict, direction);
+  }
+  coalescer_.clear();
+}
+
+void TunBridge::enqueue(std::span<const ConstBytes> parts, std::size_t segments,
+                        const Verdict& verdict, std::size_t direction) {
+  if (segments_in_flight_ + segments > kInFlightMax) {
+    faults_.dropped += segments;
+    return;
+  }
+  ByteVector bytes;
+  for (const ConstBytes part : parts) bytes.insert(bytes.end(), part.begin(), part.end());
+  segments_in_flight_ += segments;
+  in_flight_.push_back(
+      {verdict.at, sequence_++, std::move(bytes), segments, direction, verdict.copies});
   std::ranges::push_heap(in_flight_, is_later);
 }
 
@@ -111,15 +171,16 @@ void TunBridge::deliver_due() {
     const Nanoseconds lateness = io::now() - in_flight_.front().at;
     if (lateness < Nanoseconds{0}) return;
     std::ranges::pop_heap(in_flight_, is_later);
-    const InFlightPacket packet = in_flight_.back();
+    const InFlightPacket packet = std::move(in_flight_.back());
     in_flight_.pop_back();
+    segments_in_flight_ -= packet.segments;
     faults_.lateness.add(lateness);
-    const std::array<ConstBytes, 1> parts{packets_[packet.slot]};
+    const std::array<ConstBytes, 1> parts{packet.bytes};
     for (int i = 0; i < packet.copies; ++i) {
-      const auto wrote = ends_[1U - packet.direction]->write(parts);
-      if (wrote.status != io::TunStatus::kOk) ++faults_.dropped;
+      ++calls_[packet.direction].writes;
+      const auto wrote = ends_[1 - packet.direction]->write(parts);
+      if (wrote.status != io::TunStatus::kOk) faults_.dropped += packet.segments;
     }
-    free_.push_back(packet.slot);
   }
 }
 

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <netinet/udp.h>
 #include <sys/socket.h>
 
 #include "io/clock.h"
@@ -33,9 +34,9 @@ sockaddr_in address_of(std::uint8_t last) {
 }
 
 // Moves this thread into a new namespace and creates an endpoint there.
-End make_end(std::uint8_t last) {
+End make_end(std::uint8_t last, bool offloads = false) {
   EXPECT_EQ(::unshare(CLONE_NEWNET), 0);
-  auto tun = open_tun({.address = Address::v4(10, 99, 0, last), .length = 120});
+  auto tun = open_tun({.address = Address::v4(10, 99, 0, last), .length = 120}, "wan", offloads);
   EXPECT_TRUE(tun) << tun.error().text;
   io::Fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   const sockaddr_in local = address_of(last);
@@ -96,6 +97,57 @@ TEST(TunBridge, LossAndDuplicationMatchModel) {
     EXPECT_EQ(received, expected);
     const Counts counts = bridge.direction(0).take_counts();
     EXPECT_EQ(counts.offered, static_cast<std::uint64_t>(kPackets));
+    EXPECT_EQ(bridge.take_faults().dropped, 0U);
+  });
+}
+
+// Sends kBatchSize datagrams, numbered from `first`, with one call.
+void send_batch(const End& end, std::uint8_t to, int first) {
+  const int segment_bytes = sizeof(Datagram);
+  EXPECT_EQ(
+      ::setsockopt(end.socket.get(), SOL_UDP, UDP_SEGMENT, &segment_bytes, sizeof segment_bytes),
+      0);
+  std::array<Datagram, kBatchSize> batch{};
+  for (Datagram& datagram : batch) datagram = {first++, io::now()};
+  const sockaddr_in target = address_of(to);
+  EXPECT_EQ(::sendto(end.socket.get(), batch.data(), sizeof batch, 0,
+                     reinterpret_cast<const sockaddr*>(&target), sizeof target),
+            static_cast<ssize_t>(sizeof batch));
+}
+
+TEST(TunBridge, BatchesAreSplitOnlyWhereSegmentsAreLost) {
+  IN_NAMESPACE({
+    Settings settings;
+    ASSERT_TRUE(settings.set("delay=1 loss=5"));
+    End near = make_end(1, true);
+    End far = make_end(2, true);
+    if (!near.tun->offloads().udp) return;  // before Linux 6.2, the kernel splits them
+    TunBridge bridge(
+        {std::move(near.tun), std::move(far.tun)},
+        {LinkModel(settings, Rng::from_seed(7)), LinkModel(settings, Rng::from_seed(8))});
+
+    LinkModel model(settings, Rng::from_seed(7));
+    std::vector<int> expected;
+    std::vector<int> received;
+    std::uint64_t runs = 0;  // of consecutive segments that survive
+    constexpr int kBatches = 100;
+    for (int first = 0; first < kBatches * kBatchSize; first += kBatchSize) {
+      for (int i = first; i < first + kBatchSize; ++i) {
+        if (model.submit({i}, kHeaderBytes + sizeof(Datagram)).copies == 0) continue;
+        if (i == first || expected.empty() || expected.back() != i - 1) ++runs;
+        expected.push_back(i);
+      }
+      send_batch(near, 2, first);
+      const Instant deadline = io::now() + kStallTimeout;
+      while (received.size() < expected.size() && io::now() < deadline) {
+        bridge.run(io::now() + 200us, -1);
+        receive(far, settings.delay, received);
+      }
+    }
+    EXPECT_EQ(received, expected);
+    const TunBridge::Calls calls = bridge.take_calls(0);
+    EXPECT_EQ(calls.reads, static_cast<std::uint64_t>(kBatches));
+    EXPECT_EQ(calls.writes, runs);
     EXPECT_EQ(bridge.take_faults().dropped, 0U);
   });
 }
