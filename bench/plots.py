@@ -6,8 +6,8 @@ OURS, OTHERS = "#1565c0", "#a3abb3"
 # (benchmark, key of its plotted values, title, unit, decimal places)
 PANELS = [
     ("forward", "gbit", "VPN throughput", "Gbit/s, higher is better", 2),
-    ("forward", "loaded_rtt", "VPN RTT at that throughput", "ms, lower is better", 1),
-    ("links", "100/20/5", "5% loss, 100 ms RTT", "Mbit/s of 20, higher is better\none run, link repair already active", 1),
+    ("forward", "equal_rtt", "VPN RTT at equal throughput", "ms, lower is better", 1),
+    ("links", "100/20/5", "5% loss, 100 ms RTT", "Mbit/s of 20, higher is better\nlink repair already active", 1),
     ("messaging", "64", "64-byte messages", "thousands per second, higher is better", 0),
     ("messaging", "64k", "64 KiB messages", "MB/s, higher is better", 0),
     ("messaging", "request", "Request and reply", "µs, lower is better", 0),

@@ -1,6 +1,7 @@
 """Options and output that the benchmarks share. Each saves its result, and bench/run publishes them."""
 import argparse
 import json
+import os
 import statistics
 from pathlib import Path
 
@@ -30,6 +31,15 @@ def save(options, *paragraphs, plotted=None):
     print(text)
     if options.out:
         options.out.write_text(json.dumps({"text": text, "plotted": plotted}), encoding="utf-8")
+
+
+def process_cpu(pids):
+    """Returns the total user and system CPU seconds of the processes."""
+    ticks = 0
+    for pid in pids:
+        fields = Path(f"/proc/{pid}/stat").read_text(encoding="ascii").rpartition(")")[2].split()
+        ticks += int(fields[11]) + int(fields[12])
+    return ticks / os.sysconf("SC_CLK_TCK")
 
 
 def rotated(items, turn):

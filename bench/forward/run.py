@@ -18,7 +18,8 @@ from dataclasses import dataclass, field
 from tunnels import Baseline, Ginnel, Link, Nebula, WireguardGo
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from reporting import argument_parser, parse_options, percentile, ratio, rotated, save, spread, table  # noqa: E402
+from reporting import (argument_parser, parse_options, percentile, process_cpu, ratio, rotated, save,  # noqa: E402
+                       spread, table)
 from support.polling import wait_for  # noqa: E402
 
 # Set explicitly because the kernel's default varies between machines.
@@ -26,7 +27,7 @@ CONGESTION = "cubic"
 PORT = "5201"
 IDLE_PINGS = 8
 PING_INTERVAL = 0.05  # seconds; at 10 ms or less, ping busy-waits and takes a core from the tunnel
-TICKS = os.sysconf("SC_CLK_TCK")
+EQUAL_SHARE = 0.6  # of the slowest tunnel's throughput: the rate at which RTTs are compared
 
 
 @dataclass
@@ -36,18 +37,9 @@ class Series:
     gbit: list = field(default_factory=list)
     tunnel_cpu: list = field(default_factory=list)  # CPU seconds per GB
     idle_rtt: list = field(default_factory=list)  # ms, one value per ping
-    loaded_rtt: list = field(default_factory=list)
+    equal_rtt: list = field(default_factory=list)  # at the rate that all tunnels can carry
+    loaded_rtt: list = field(default_factory=list)  # at its own highest rate
     loaded_pings: int = 0  # including lost ones
-
-
-def process_cpu(pids):
-    """Returns the total user and system CPU seconds of the processes."""
-    total = 0
-    for pid in pids:
-        with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-            fields = file.read().rpartition(")")[2].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / TICKS
 
 
 def ping(link, tunnel, *limit):
@@ -61,33 +53,43 @@ def start_iperf_server(link):
     wait_for("iperf3 listens", lambda: link.far.run("ss", "-Hltn", f"sport = {PORT}"))
 
 
-def measure(series, seconds):
-    tunnel, link = series.tunnel, series.tunnel.link
-    series.idle_rtt += ping(link, tunnel, f"-c{IDLE_PINGS}").values()
-    cpu = process_cpu(tunnel.pids)
-    command = link.near.command("iperf3", "-c", tunnel.address, "-p", PORT, "-C", CONGESTION, "-t", str(seconds), "-J")
+def transfer(tunnel, seconds, *limit):
+    """Returns iperf3's summary of what it received, and the replies to the pings that ran beside it."""
+    link = tunnel.link
+    command = link.near.command("iperf3", "-c", tunnel.address, "-p", PORT, "-C", CONGESTION, "-t", str(seconds), "-J", *limit)
     with subprocess.Popen(command, stdout=subprocess.PIPE) as iperf:
         replies = ping(link, tunnel, f"-w{seconds}")
         document = json.load(iperf.stdout)
     if "error" in document:
         raise RuntimeError(f"{tunnel.name}: iperf3: {document['error']}")
+    return document["end"]["sum_received"], replies
+
+
+def measure(series, seconds):
+    tunnel = series.tunnel
+    series.idle_rtt += ping(tunnel.link, tunnel, f"-c{IDLE_PINGS}").values()
+    cpu = process_cpu(tunnel.pids)
+    received, replies = transfer(tunnel, seconds)
     series.loaded_rtt += replies.values()
     series.loaded_pings += max(replies, default=0)  # later ones may still have been in flight
-    received = document["end"]["sum_received"]
     series.gbit.append(received["bits_per_second"] / 1e9)
     series.tunnel_cpu.append((process_cpu(tunnel.pids) - cpu) / (received["bytes"] / 1e9))
 
 
-def report(all_series, options):
+def describe_rtt(values):
+    return f"{statistics.median(values):.1f} ({percentile(values, 0.99):.1f})"
+
+
+def report(all_series, equal_mbit, options):
     median = statistics.median
     rows = [[series.tunnel.name, spread(series.gbit, 2), f"{ratio(all_series[0].gbit, series.gbit):.2f}",
              f"{median(series.tunnel_cpu):.1f}", f"{median(series.idle_rtt):.2f}",
-             f"{median(series.loaded_rtt):.1f} ({percentile(series.loaded_rtt, 0.99):.1f})",
+             describe_rtt(series.equal_rtt), describe_rtt(series.loaded_rtt),
              f"{1 - len(series.loaded_rtt) / series.loaded_pings:.1%}"] for series in all_series]
     header = [f"{options.rounds} rounds of {options.seconds} s", "Gbit/s", "Ratio", "CPU s/GB", "Idle RTT, ms",
-              "RTT under load (p99), ms", "Pings lost under load"]
+              f"RTT at {equal_mbit} Mbit/s (p99), ms", "RTT at its own limit (p99), ms", "Pings lost at its limit"]
     plotted = {key: {series.tunnel.name: median(getattr(series, key)) for series in all_series}
-               for key in ("gbit", "loaded_rtt")}
+               for key in ("gbit", "equal_rtt")}
     save(options, table(header, rows), plotted=plotted)
 
 
@@ -119,7 +121,12 @@ def main():
         for turn in range(options.rounds):
             for series in rotated(all_series, turn):
                 measure(series, options.seconds)
-    report(all_series, options)
+        equal_mbit = round(EQUAL_SHARE * 1000 * min(statistics.median(series.gbit) for series in all_series))
+        for turn in range(options.rounds):
+            for series in rotated(all_series, turn):
+                _, replies = transfer(series.tunnel, options.seconds, "-b", f"{equal_mbit}M")
+                series.equal_rtt += replies.values()
+    report(all_series, equal_mbit, options)
 
 
 if __name__ == "__main__":

@@ -3,28 +3,37 @@
 import itertools
 import os
 import sys
+import time
 
 from flows import fetch
-from testbed import LinkProfile, map_links, testbed
+from testbed import LinkProfile, map_links, testbed, wire_bytes
 from transports import Kcptun, Stream, Tun
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from reporting import argument_parser, parse_options, save, spread, table  # noqa: E402
 
 SIZES = {"100 kB": 10**5, "1 MB": 10**6, "10 MB": 10**7}
+SETTLE_SECONDS = 1  # for the retransmissions that follow a download
 TRANSPORTS = {"Ginnel": lambda link, mesh, profile: Tun(mesh),
               "Ginnel stream": lambda link, mesh, profile: Stream(mesh),
               "kcptun FEC": lambda link, mesh, profile: Kcptun(link, profile, 3)}
 
 
 def measure(case, options):
-    """Returns the seconds of the first download, and those of the warm ones. Each case has its own network."""
+    """Returns the seconds of the first download, those of the warm ones, and their wire bytes per byte.
+
+    Each case has its own network.
+    """
     name, size = case
     profile = LinkProfile(options.profile)
     with testbed(profile, options) as (link, mesh, _), TRANSPORTS[name](link, mesh, profile) as transport:
         cold = fetch(link.near, transport.address, size)
         fetch(link.near, transport.address, max(SIZES.values()))
-        return cold, [fetch(link.near, transport.address, size) for _ in range(options.rounds)]
+        time.sleep(SETTLE_SECONDS)
+        link.report()
+        warm = [fetch(link.near, transport.address, size) for _ in range(options.rounds)]
+        time.sleep(SETTLE_SECONDS)
+        return cold, warm, wire_bytes(link.report()) / (size * options.rounds)
 
 
 def main():
@@ -36,10 +45,12 @@ def main():
     rows = []
     for name in options.transports:
         results = map_links(measure, itertools.product([name], SIZES.values()), options)
-        rows.append([f"{name}, cold", *(f"{cold:.2f}" for cold, _ in results)])
-        rows.append([f"{name}, warm", *(spread(warm, 2) for _, warm in results)])
+        rows.append([f"{name}, cold", *(f"{cold:.2f}" for cold, _, _ in results)])
+        rows.append([f"{name}, warm", *(spread(warm, 2) for _, warm, _ in results)])
+        rows.append([f"{name}, wire bytes per byte", *(f"{overhead:.2f}" for _, _, overhead in results)])
     save(options, table([f"Seconds on {options.profile}", *SIZES], rows),
-         f"Each size has one cold download and {options.rounds} warm ones.")
+         f"Each size has one cold download and {options.rounds} warm ones. "
+         "The wire bytes are those of the warm ones, in both directions.")
 
 
 if __name__ == "__main__":

@@ -14,16 +14,14 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
-from types import SimpleNamespace
 
 from flows import Sink
-from testbed import EmulatedLink, Mesh, map_links
+from testbed import EmulatedLink, add_hosts, ipv4_address, map_links, start_mesh
 from workloads import Media, Pages, Server, Transfer
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from reporting import argument_parser, parse_options, save, table  # noqa: E402
 from support.emulated_link import FAR  # noqa: E402
-from support.netns import Namespace, call  # noqa: E402
 from support.wireguard_go import WireGuardGo  # noqa: E402
 
 WIREGUARD_PORT = 51820
@@ -51,25 +49,9 @@ SCENARIOS = {
 }
 
 
-def add_host(stack, link, number):
-    """Returns a new host behind the far end of the link."""
-    ns, subnet, device = Namespace(f"{link.far.name}{number}"), f"10.99.{number}", f"server{number}"
-    call("ip", "netns", "add", ns.name)
-    stack.callback(call, "ip", "netns", "del", ns.name)
-    link.far.ip([f"link add {device} type veth peer name wan netns {ns.name}",
-                 f"address add {subnet}.1/24 dev {device}", f"link set {device} up"])
-    ns.ip(["link set lo up", f"address add {subnet}.2/24 dev wan", "link set wan up", f"route add default via {subnet}.1"])
-    return SimpleNamespace(ns=ns, name=device, addresses=[f"{subnet}.2"])
-
-
 def start_ginnel(stack, link, hosts, options):
     """Returns the addresses of the hosts in the tunnel."""
-    mesh = stack.enter_context(Mesh(options.ginnel, SimpleNamespace(hubs=link.hubs, peers=link.peers + hosts)))
-    client, *servers = mesh.peers
-    for server in servers:
-        if mesh.ping_until_direct(client, server).direct is None:
-            raise RuntimeError(client.failure or server.failure or f"no direct path to {server.name}")
-    return [next(address for address in server.addresses if "." in address) for server in servers]
+    return [ipv4_address(server) for server in start_mesh(stack, link, hosts, options).peers[1:]]
 
 
 def start_wireguard(stack, link, hosts, _options):
@@ -107,9 +89,7 @@ def measure(case, options):
             return Server(ns, address, stack.enter_context(contextlib.closing(Sink(ns))))
 
         link = stack.enter_context(EmulatedLink(options.link, scenario.link, real_time=True))
-        link.near.ip(["route add default dev wan"])
-        link.far.sysctl({"net/ipv4/ip_forward": 1})
-        hosts = [add_host(stack, link, number + 1) for number in range(scenario.servers)]
+        hosts = add_hosts(stack, link, scenario.servers)
         workloads = [scenario.workload(link.near, serve(host.ns, address))
                      for host, address in zip(hosts, start_tunnel(stack, link, hosts, options))]
         flows = workloads + ([Transfer(link.near, serve(link.far, FAR))] if scenario.has_bystander else [])

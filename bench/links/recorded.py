@@ -9,6 +9,7 @@ import itertools
 import os
 import pathlib
 import re
+import statistics
 import subprocess
 import sys
 
@@ -49,18 +50,22 @@ def main():
     parser = argument_parser(__doc__)
     parser.add_argument("--traces", type=pathlib.Path, default=ROOT / "build/traces", help="a directory")
     parser.add_argument("--seconds", type=int, default=30)
-    options = parse_options(parser, seconds=2)
+    parser.add_argument("--rounds", type=int, default=3)
+    options = parse_options(parser, seconds=2, rounds=1)
     traces = sorted(file for file in options.traces.resolve().glob("*") if file.suffix in (".down", ".rate"))
     if not traces:
         save(options, "Not measured, because there were no recordings.")
         return
-    results = iter(map_links(measure, itertools.product(traces, LOSS_PERCENTAGES, TRANSPORTS), options))
+    cases = list(itertools.product(traces, LOSS_PERCENTAGES, TRANSPORTS))
+    rounds = [map_links(measure, cases, options) for _ in range(options.rounds)]
+    results = ([statistics.median(values) for values in zip(*runs)] for runs in zip(*rounds))
     rows = []
     for trace, loss in itertools.product(traces, LOSS_PERCENTAGES):
         cells = list(itertools.islice(results, len(TRANSPORTS)))
         ours, *others = (mbit for mbit, _ in cells)
         rows.append([trace.stem, f"{loss}%", *(f"{mbit:.1f} ({rtt:.0f})" for mbit, rtt in cells), f"{ours / max(others):.2f}"])
-    save(options, table([f"One run of {options.seconds} s", "Added loss", *TRANSPORTS, "Ratio to best rival"], rows))
+    save(options, table([f"Median of {options.rounds} runs of {options.seconds} s", "Added loss", *TRANSPORTS,
+                         "Ratio to best rival"], rows))
 
 
 if __name__ == "__main__":

@@ -5,11 +5,12 @@ docs/benchmarks.md explains the profile names. The transports take turns on each
 """
 import contextlib
 import os
+import statistics
 import sys
 import time
 
 from flows import Pings
-from testbed import LinkProfile, map_links, testbed
+from testbed import LinkProfile, map_links, testbed, wire_bytes
 from transports import Kcptun, Plain, Stream, Tun
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -31,10 +32,6 @@ def drain(link):
             return
 
 
-def wire_bytes(report):
-    return report["uplink"]["offered_bytes"] + report["downlink"]["offered_bytes"]
-
-
 def measure_bulk(link, sink, transport, options):
     """Returns the goodput in Mbit/s, and the emulator's p99 lag in microseconds."""
     drain(link)
@@ -54,7 +51,7 @@ def measure_messages(link, transports, seconds):
 
 
 def measure(name, options):
-    """Returns {transport: (goodput, lag, message RTT)}."""
+    """Returns {transport: (median goodput, highest lag, message RTT)}."""
     profile = LinkProfile(name)
     with testbed(profile, options) as (link, mesh, sink):
         transports = [Tun(mesh), Stream(mesh), Kcptun(link, profile, 0), Kcptun(link, profile, 3), Plain("bbr"),
@@ -65,9 +62,13 @@ def measure(name, options):
             measure_messages(link, transports, options.warmup / 2)  # the first losses enable link repair
             rtts = measure_messages(link, transports, 1.5 * options.seconds)
         # Each link has its own order, so that the transports that need most CPU time do not coincide.
-        bulk = {transport.name: measure_bulk(link, sink, transport, options)
-                for transport in rotated(transports, options.profiles.index(name))}
-    return {transport: (*bulk[transport], rtt) for transport, rtt in rtts.items()}
+        rates, lags = {each: [] for each in rtts}, {each: [] for each in rtts}
+        for turn in range(options.rounds):
+            for transport in rotated(transports, options.profiles.index(name) + turn):
+                rate, lag = measure_bulk(link, sink, transport, options)
+                rates[transport.name].append(rate)
+                lags[transport.name].append(lag)
+    return {each: (statistics.median(rates[each]), max(lags[each]), rtt) for each, rtt in rtts.items()}
 
 
 def main():
@@ -75,7 +76,8 @@ def main():
     parser.add_argument("--profiles", nargs="+", default=PROFILES)
     parser.add_argument("--warmup", type=float, default=10, help="seconds")
     parser.add_argument("--seconds", type=float, default=10)
-    options = parse_options(parser, warmup=2, seconds=1)
+    parser.add_argument("--rounds", type=int, default=3)
+    options = parse_options(parser, warmup=2, seconds=1, rounds=1)
     sys.setswitchinterval(0.0005)  # keeps sender threads from delaying RTT measurements
     rows, plotted, notes = [], {}, []
     for name, results in zip(options.profiles, map_links(measure, options.profiles, options)):
@@ -86,7 +88,8 @@ def main():
         rows.append([name, *(f"{mbit:.1f} ({rtt:.0f})" for mbit, _, rtt in results.values()), f"{ours / max(others):.2f}"])
         if (lag := max(lag for _, lag, _ in results.values())) > LAG_US_MAX:
             notes.append(f"On {name}, the emulator's p99 lag reached {lag / 1000:.0f} ms.")
-    method = (f"Each rate is one run of {options.seconds} s on a new connection, after a warm-up of {options.warmup} s. "
+    method = (f"Each rate is the median of {options.rounds} runs of {options.seconds} s, each on a new connection "
+              f"and after a warm-up of {options.warmup} s. "
               "The rivals start afresh, but Ginnel's session has already measured the loss during the RTT test.")
     save(options, table(["Link", *results, "Ratio to best rival"], rows), " ".join([method, *notes]), plotted=plotted)
 

@@ -7,7 +7,7 @@ import signal
 import sys
 import time
 
-from testbed import LinkProfile, map_links, testbed
+from testbed import LinkProfile, disable_repair, map_links, testbed
 from transports import Stream, Tun
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -28,20 +28,13 @@ def starve(process, length, period, seconds):
         time.sleep((period - length) / 1000)
 
 
-def disable_repair(mesh):
-    for node in (mesh.far, mesh.near):
-        node.cli("config", "set", "link.repair", "off")
-        node.stop()
-        node.up()
-    mesh.near.cli("ping", mesh.far.name, "-c", "3", check=False)
-
-
 def measure(case, options):
     """Returns the goodput in Mbit/s."""
     (end, length, period), (make_transport, has_repair) = case
     with testbed(LinkProfile(options.profile), options) as (link, mesh, sink):
         if not has_repair:
-            disable_repair(mesh)
+            disable_repair(mesh.far, mesh.near)
+            mesh.near.cli("ping", mesh.far.name, "-c", "3", check=False)
         process = (mesh.far if end == "Sender" else mesh.near).process
         with make_transport(mesh) as transport, contextlib.closing(transport.start(link, sink, is_download=True)) as flow:
             starve(process, length, period, options.warmup)

@@ -8,12 +8,14 @@ import contextlib
 import itertools
 import os
 import sys
+from types import SimpleNamespace
 
 from flows import Sink
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests"))
 from support.emulated_link import EmulatedLink  # noqa: E402
 from support.mesh import Mesh  # noqa: E402
+from support.netns import Namespace, call  # noqa: E402
 
 # The default 4 MB send buffer would limit TCP at a 200 ms RTT. The metrics cache is disabled so
 # that connections do not affect later ones.
@@ -39,6 +41,49 @@ def map_links(work, links, options):
     """Returns work(link, options) for each link. They run in parallel, since slow links need little CPU time."""
     with concurrent.futures.ProcessPoolExecutor(LINKS_MAX) as pool:
         return list(pool.map(work, links, itertools.repeat(options)))
+
+
+def wire_bytes(report):
+    return report["uplink"]["offered_bytes"] + report["downlink"]["offered_bytes"]
+
+
+def ipv4_address(node):
+    return next(address for address in node.addresses if "." in address)
+
+
+def disable_repair(*nodes):
+    for node in nodes:
+        node.cli("config", "set", "link.repair", "off")
+        node.stop()
+        node.up()
+
+
+def add_host(stack, link, number):
+    """Returns a new host behind the far end of the link."""
+    ns, subnet, device = Namespace(f"{link.far.name}{number}"), f"10.99.{number}", f"server{number}"
+    call("ip", "netns", "add", ns.name)
+    stack.callback(call, "ip", "netns", "del", ns.name)
+    link.far.ip([f"link add {device} type veth peer name wan netns {ns.name}",
+                 f"address add {subnet}.1/24 dev {device}", f"link set {device} up"])
+    ns.ip(["link set lo up", f"address add {subnet}.2/24 dev wan", "link set wan up", f"route add default via {subnet}.1"])
+    return SimpleNamespace(ns=ns, name=device, addresses=[f"{subnet}.2"])
+
+
+def add_hosts(stack, link, count):
+    """Makes the far end of the link a router, and returns `count` new hosts behind it."""
+    link.near.ip(["route add default dev wan"])
+    link.far.sysctl({"net/ipv4/ip_forward": 1})
+    return [add_host(stack, link, number + 1) for number in range(count)]
+
+
+def start_mesh(stack, link, hosts, options):
+    """Returns a mesh whose first peer, at the near end, has a direct path to each of the hosts."""
+    mesh = stack.enter_context(Mesh(options.ginnel, SimpleNamespace(hubs=link.hubs, peers=link.peers + hosts)))
+    client, *servers = mesh.peers
+    for server in servers:
+        if mesh.ping_until_direct(client, server).direct is None:
+            raise RuntimeError(client.failure or server.failure or f"no direct path to {server.name}")
+    return mesh
 
 
 @contextlib.contextmanager

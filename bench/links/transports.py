@@ -14,6 +14,7 @@ from support.emulated_link import FAR  # noqa: E402
 from support.polling import wait_for  # noqa: E402
 
 from flows import HEADER, MESSAGE_BYTES, PORT, SOCKET_TIMEOUT, Bulk, Download  # noqa: E402
+from testbed import ipv4_address  # noqa: E402
 
 KCPTUN_PORT = 29900
 KCPTUN_MTU = 1350
@@ -93,7 +94,7 @@ class Tun(Transport):
 
     def __init__(self, mesh):
         super().__init__("Ginnel")
-        self.address = (next(a for a in mesh.far.addresses if "." in a), PORT)
+        self.address = (ipv4_address(mesh.far), PORT)
 
 
 class Stream(Transport):
