@@ -110,6 +110,12 @@ class Administration : Component {
   // kSharedSecret.
   Result<records::WgClientState, Error> rebind_wg_client(Instant now,
                                                          const WgClientOptions& options);
+  // Finds a client that is not revoked, by name or Id.
+  std::optional<records::WgClientState> find_client(std::string_view peer) const;
+  // Whether the network can store profiles, which needs admins and level 2.
+  bool stores_wg_profiles() const;
+  // Records the configuration that a client was given. Requires stores_wg_profiles().
+  Result<void, Error> set_wg_profile(Instant now, const records::WgProfile& profile);
 
   // --- Owners and end dates (owners.cc)
   // Validates `options`, and returns the change for `id` without signing it. Fails with kUsage.
@@ -177,7 +183,6 @@ class Administration : Component {
   Result<void, Error> sign_policy(Instant now, records::Policy policy,
                                   records::Policy::Origin origin,
                                   std::chrono::seconds confirm_timeout);
-  std::optional<records::WgClientState> find_client(std::string_view peer) const;
   Result<void, Error> check_client_signer(const std::string& action, const Id& gateway) const;
   Result<void, Error> sign_for_client(Instant now, const Id& id, records::Body body);
   Result<void, Error> check_binding(const WgClientOptions& client, const Id& except) const;

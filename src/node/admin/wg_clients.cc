@@ -12,7 +12,7 @@ auto client_error(Errc code, const std::string& name, const char* reason, auto a
 
 }  // namespace
 
-// Finds a client that is not revoked. One that has lost its name to an older one needs its Id.
+// A client that has lost its name to an older one needs its Id.
 std::optional<records::WgClientState> Administration::find_client(std::string_view peer) const {
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const auto id = spec.id ? spec.id : names_->clients().holder_of_name(spec.name);
@@ -115,6 +115,16 @@ Result<records::WgClientState, Error> Administration::rebind_wg_client(
   if (!done) return Fail(done.error());
   if (auto rebound = find_client(client->id.text())) return *std::move(rebound);
   return Fail(Error{Errc::kRevoked, "the client was revoked", Remedy::kAddWgClientAgain});
+}
+
+bool Administration::stores_wg_profiles() const {
+  return !authority_.uses_shared_secret() && signer_.check_level(records::WgProfile()).has_value();
+}
+
+Result<void, Error> Administration::set_wg_profile(Instant now, const records::WgProfile& profile) {
+  if (auto allowed = signer_.check("export a WireGuard client"); !allowed) return allowed;
+  if (const auto done = sign_change(now, profile); !done) return Fail(done.error());
+  return {};
 }
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,

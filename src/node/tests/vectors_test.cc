@@ -124,7 +124,7 @@ TEST(BodyVectors, EveryKindOfRecord) {
     const std::string kind(record->kind_name());
     if (kinds.insert(kind).second) expect_bytes("record, " + kind, record->bytes());
     EXPECT_EQ(authority.insert(record), records::Insertion::kAdded) << kind;
-    if (!record->get_if<records::NetworkLevel>())
+    if (record->kind() < records::kind_of<records::NetworkLevel>())
       digested.add({record, {}, {}, records::Audience::kHistory, {}});
   }
   EXPECT_EQ(kinds.size(), records::kKnownKinds);

@@ -274,6 +274,14 @@ class AuditReplay {
   std::string describe(const Rebinding& x) {
     return "wg export " + name_of(x.id) + " --replace via " + name_of(x.gateway);
   }
+  std::string describe(const WgProfile& x) {
+    std::string out = "wg settings of " + name_of(x.id);
+    if (x.choices.uses_exit) out += " --exit";
+    if (!x.choices.uses_dns) out += " --no-dns";
+    for (const Address& resolver : x.choices.fallback_resolvers)
+      out += " --fallback-dns " + resolver.text();
+    return out;
+  }
   std::string describe(const Cancellation& x) {
     values_[x.invitation].emplace("state", "issued");
     set(x.invitation, "state", "canceled");

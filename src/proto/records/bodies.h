@@ -340,6 +340,37 @@ struct NetworkLevel {
   static auto fields(auto& x) { return std::tie(x.level); }
 };
 
+// What the admin chose when exporting a WireGuard client. `wg export --replace` starts from it.
+struct WgChoices {
+  static constexpr std::size_t kFallbackResolversMax = 2;  // glibc uses three servers at most
+
+  bool uses_exit = false;                     // all traffic goes through the tunnel
+  bool uses_dns = true;                       // false: the client keeps its own resolvers
+  std::vector<Address> fallback_resolvers{};  // reached outside the tunnel
+  std::string endpoint{};                     // "HOST:PORT"; empty lets the gateway choose
+  static auto fields(auto& x) {
+    return std::tie(x.uses_exit, x.uses_dns, x.fallback_resolvers, x.endpoint);
+  }
+  friend bool operator==(const WgChoices&, const WgChoices&) = default;
+};
+
+// The configuration that a WireGuard client was last given. It grants nothing. It is a record
+// because the gateway, or the node that exported the client, may be gone when it is needed.
+struct WgProfile {
+  static constexpr std::size_t kRangesMax = 2048;
+  static constexpr std::size_t kDnsEntriesMax = 256;
+
+  Id id;
+  crypto::SessionPublic key{};  // with `gateway`, the binding that this describes
+  Id gateway{};
+  WgChoices choices{};
+  std::vector<Prefix> allowed_ips{};
+  std::vector<std::string> dns{};  // the gateway's resolver and search domains, without fallbacks
+  static auto fields(auto& x) {
+    return std::tie(x.id, x.key, x.gateway, x.choices, x.allowed_ips, x.dns);
+  }
+};
+
 // Not a kind, but any body in its encoded form. Either its signer has not been verified yet, or
 // this release cannot read it. In a record set, it is always the latter.
 struct Opaque {
@@ -357,7 +388,7 @@ using Body =
     std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                  Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
                  Ownership, Offboarding, WgClient, Tombstones, Summary, Rebinding, Lease, UseCount,
-                 HubInfo, Routes, Departure, NetworkLevel, Opaque>;
+                 HubInfo, Routes, Departure, NetworkLevel, WgProfile, Opaque>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

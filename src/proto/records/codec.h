@@ -83,6 +83,10 @@ class Encoder {
     put(endpoint.address);
     put(endpoint.port);
   }
+  void put(const Prefix& range) {
+    put(range.address);
+    put(range.length);
+  }
   void put(const Id& id) {
     put(id.role());
     put(id.uuid());
@@ -154,6 +158,11 @@ class Decoder {
   void get(Endpoint& endpoint) {
     get(endpoint.address);
     get(endpoint.port);
+  }
+  void get(Prefix& range) {
+    get(range.address);
+    get(range.length);
+    range = Prefix::make(range.address, std::min<std::uint8_t>(range.length, 128));
   }
   void get(Role& role) { assign(role, wire::read_role(reader)); }
   void get(Id& id) { assign(id, wire::read_id(reader)); }

@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, kKnownKinds> kKindNames = {
     "revocation",  "tagging",   "naming",    "policy",      "pending",      "vote",
     "recovery",    "store",     "ownership", "offboarding", "client",       "tombstones",
     "summary",     "rebinding", "lease",     "uses",        "hub",          "routes",
-    "departure",   "level"};
+    "departure",   "level",     "profile"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -85,6 +85,14 @@ struct LimitCheck {
   bool operator()(const WgClient& x) const {
     return wire::is_valid_name(x.name) && x.ipv4.is_v4() && wire::are_valid_tags(x.tags) &&
            (*this)(x.tenure);
+  }
+  bool operator()(const WgChoices& x) const {
+    return x.fallback_resolvers.size() <= WgChoices::kFallbackResolversMax &&
+           (x.endpoint.empty() || wire::is_host_port(x.endpoint));
+  }
+  bool operator()(const WgProfile& x) const {
+    return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax &&
+           x.dns.size() <= WgProfile::kDnsEntriesMax;
   }
   // A later level is unreadable, so a node that is too old for it fails closed.
   bool operator()(const NetworkLevel& x) const { return x.level <= kNewestLevel; }
@@ -191,6 +199,8 @@ RecordPtr parse_unverified(ConstBytes bytes) {
 
 Level required_level(const Body& body) {
   constexpr Level kOwnerSelectorsLevel = 2;
+  constexpr Level kWgProfileLevel = 2;
+  if (std::holds_alternative<WgProfile>(body)) return kWgProfileLevel;
   const auto* pending = std::get_if<PendingPolicy>(&body);
   const Policy* policy = pending ? &pending->policy : std::get_if<Policy>(&body);
   if (!policy) return kBaseLevel;

@@ -17,6 +17,7 @@ std::vector<RecordPtr> standing_decisions(const Authority& authority) {
     if (kind != kind_of<Invitation>())
       std::ranges::copy(authority.set().select(kind), std::back_inserter(out));
   }
+  std::ranges::copy(authority.set().select(kind_of<WgProfile>()), std::back_inserter(out));
   std::erase_if(out, [&](const RecordPtr& record) { return !authority.stands(*record); });
   return out;
 }

@@ -8,6 +8,7 @@ std::optional<Id> replaceable_subject(const Record& record) {
   if (const auto* naming = record.get_if<Naming>()) return naming->id;
   if (const auto* ownership = record.get_if<Ownership>()) return ownership->id;
   if (const auto* rebinding = record.get_if<Rebinding>()) return rebinding->id;
+  if (const auto* profile = record.get_if<WgProfile>()) return profile->id;
   return std::nullopt;
 }
 
@@ -15,6 +16,7 @@ std::vector<Field> fields_of(const Record& record) {
   const std::size_t kind = record.body.index();
   if (const auto* naming = record.get_if<Naming>()) return {{kind, naming->id}};
   if (const auto* rebinding = record.get_if<Rebinding>()) return {{kind, rebinding->id}};
+  if (const auto* profile = record.get_if<WgProfile>()) return {{kind, profile->id}};
   if (const auto* vote = record.get_if<Vote>()) return {{kind, vote->id}};
   if (record.get_if<PendingPolicy>()) return {{kind}};
   if (record.get_if<Policy>()) return {{kind}, {kind_of<PendingPolicy>()}};

@@ -43,6 +43,11 @@ std::vector<WgClientState> wg_clients(const Authority& authority) {
       client.key = change->as<Rebinding>().key;
       client.gateway = change->as<Rebinding>().gateway;
     }
+    if (const RecordPtr profile = authority.current<WgProfile>(id)) {
+      const WgProfile& exported = profile->as<WgProfile>();
+      if (exported.key == client.key && exported.gateway == client.gateway)
+        client.profile = profile;
+    }
     client.is_orphaned = authority.is_revoked(client.gateway);
     client.is_revoked = is_client_revoked(client, authority);
     out.push_back(std::move(client));

@@ -18,6 +18,9 @@ struct WgClientState {
   Tenure tenure;
   bool is_revoked = false;   // itself, or through its owner
   bool is_orphaned = false;  // its gateway was revoked or replaced, or has left
+  // The WgProfile of its current key and gateway. Null if it was exported at network level 1,
+  // which includes every shared-secret network.
+  RecordPtr profile{};
   friend bool operator==(const WgClientState&, const WgClientState&) = default;
 };
 

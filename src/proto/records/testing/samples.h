@@ -77,6 +77,12 @@ struct Samples {
     add(node, Routes{certificate, {{Prefix::host(host)}, {Id(Role::kPeer, {2})}}});
     add(node, Departure{certificate});
     add(admin, NetworkLevel{2});
+    add(admin, WgProfile{Id(Role::kPeer, {3}),
+                         derive_public_key(secret<crypto::SessionSecret>(0x36)),
+                         hub_id,
+                         {false, true, {Address::v4(192, 0, 2, 53)}, "hub.example.net:7700"},
+                         {Prefix::make(Address::v4(10, 66, 0, 0), 112)},
+                         {"10.66.0.1", "home.ginnel.internal"}});
   }
 
   /// Returns the record set of `self` with only the hub's membership.
