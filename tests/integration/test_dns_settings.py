@@ -26,7 +26,9 @@ SETTINGS = f"""
 printer = "10.1.0.9"
 pool = {POOL}
 "git.example.com" = "10.1.0.8"
+"*.apps.example.com" = "10.1.0.7"
 [dns.aliases]
+"*.dev.apps.example.com" = "hub"
 admin = "hub"
 "wiki.corp.example" = "hub"
 [dns.split]
@@ -68,6 +70,8 @@ def check_all_names(lab, host, server):
                 f"admin.{DOMAIN} AAAA": [lab.hub.addresses[1], hub],
                 f"nobody.{DOMAIN}": "NXDOMAIN",
                 "git.example.com": ["10.1.0.8"],
+                "a.b.apps.example.com": ["10.1.0.7"],
+                "wiki.dev.apps.example.com": [lab.hub.addresses[0], hub],
                 "wiki.corp.example": [lab.hub.addresses[0], hub],
                 "secret.corp.example": [OFFICE_ANSWER],
                 "large.corp.example TXT": [" ".join(f'"{part}"' for part in LARGE_TEXT)],
@@ -97,7 +101,7 @@ def test_systemd_resolved(lab):
     assert not reports_missing_route(laptop), "nothing has used the domain"
     expect(host, "secret.corp.example", "REFUSED")
     wait_for("the missing route is reported", lambda: reports_missing_route(laptop))
-    for name in ("vpn.corp.example", "pages.git.example.com", "notcorp.example"):
+    for name in ("vpn.corp.example", "pages.git.example.com", "apps.example.com", "notcorp.example"):
         expect(host, name, [CAFE_ANSWER])
 
     lab.route(OFFICE[0])

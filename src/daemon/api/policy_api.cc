@@ -38,8 +38,10 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
 void add_dns_warnings(const NameTable::Sources& sources, const NamePublisher* publisher,
                       std::vector<std::string>& warnings) {
   for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
-  if (publisher && publisher->uses_hosts_file() && !sources.settings.split.empty())
-    warnings.emplace_back(kNoSplitDnsInHosts);
+  if (!publisher || !publisher->uses_hosts_file()) return;
+  if (!sources.settings.split.empty()) warnings.emplace_back(kNoSplitDnsInHosts);
+  if (sources.settings.has_wildcards())
+    warnings.emplace_back("wildcards need systemd-resolved, so they do not resolve on this host");
 }
 
 // Also accepts the selectors that stand for a single destination.

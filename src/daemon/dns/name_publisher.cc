@@ -178,6 +178,7 @@ bool NamePublisher::update_entries() {
   HostsEntries entries;
   entries.short_names = select_short_names();
   for (const auto& [name, addresses] : table_.names()) {
+    if (wire::is_wildcard(name)) continue;  // the file cannot express it
     for (const Address& address : addresses) {
       auto& lines = table_.is_primary_name(name, address) ? entries.primary : entries.others;
       lines.emplace_back(name, address.text());

@@ -48,9 +48,9 @@ std::optional<Address> parse_reverse_name(const std::string& name) {
   return address && reverse_name(*address) == name ? address : std::nullopt;
 }
 
-std::string_view parent_domain(std::string_view name) {
-  return wire::is_absolute_name(name) ? name.substr(name.find('.') + 1) : std::string_view();
-}
+using wire::parent_domain;
+
+std::string check_name_in(std::string_view domain) { return "ginnel-check." + std::string(domain); }
 
 }  // namespace
 
@@ -72,8 +72,8 @@ NameTable::NameTable(std::string_view network, Sources sources)
   }
   for (const auto& [domain, resolvers] : settings_.split) {
     // The address is for documentation (RFC 5737). Reverse zones have no addresses.
-    if (!domain.ends_with(".arpa"))
-      split_checks_["ginnel-check." + domain] = {Address::v4(192, 0, 2, 53)};
+    if (!domain.ends_with(".arpa") && settings_.wildcard_for(check_name_in(domain)).empty())
+      split_checks_[check_name_in(domain)] = {Address::v4(192, 0, 2, 53)};
   }
 }
 
@@ -124,11 +124,17 @@ std::optional<std::string> NameTable::short_label(const std::string& name) const
   return label;
 }
 
-NameTable::Names NameTable::check_names(bool includes_split) const {
-  Names out = includes_split ? split_checks_ : Names();
+NameTable::Names NameTable::check_names(bool includes_subdomains) const {
+  Names out = includes_subdomains ? split_checks_ : Names();
   const auto add = [&](const std::string& name) {
     const auto found = names_.find(name);
-    if (found != names_.end() && !found->second.empty()) out[full_name(name)] = found->second;
+    if (found == names_.end() || found->second.empty()) return;
+    if (!wire::is_wildcard(name)) {
+      out[full_name(name)] = found->second;
+    } else if (const std::string check = check_name_in(parent_domain(name));
+               includes_subdomains && key_of(check) == name) {
+      out[check] = found->second;
+    }
   };
   for (const auto& [name, own] : settings_.records) add(name);
   for (const auto& [name, target] : settings_.aliases) add(name);
@@ -139,6 +145,7 @@ NameTable::Names NameTable::check_names(bool includes_split) const {
 void NameTable::add_records() {
   for (const auto& [name, own] : settings_.records) {
     names_[name] = own;
+    if (wire::is_wildcard(name)) continue;
     for (const Address& address : own) {
       if (address.is_private()) pointers_.try_emplace(reverse_name(address), name);
     }
@@ -147,8 +154,10 @@ void NameTable::add_records() {
 
 std::vector<std::string> NameTable::routing_domains() const {
   std::vector<std::string> out{domain_};
-  const auto add = [&](const std::string& name) {
-    if (out.size() < kRoutingDomainsMax && std::ranges::count(out, name) == 0) out.push_back(name);
+  const auto add = [&](std::string_view name) {
+    if (wire::is_wildcard(name)) name = parent_domain(name);
+    if (out.size() < kRoutingDomainsMax && std::ranges::count(out, name) == 0)
+      out.emplace_back(name);
   };
   for (const auto& [name, resolvers] : settings_.split) add(name);
   for (const auto& [name, own] : settings_.records) {
@@ -168,13 +177,16 @@ std::string NameTable::full_name(const std::string& name) const {
   return wire::is_absolute_name(name) ? name : name + "." + domain_;
 }
 
-// The inverse of full_name(). Returns an empty key for a top-level domain.
+// The inverse of full_name(), or the wildcard that answers for `name`. Returns an empty key for a
+// top-level domain.
 std::string NameTable::key_of(const std::string& name) const {
   const std::string_view parent = parent_domain(name);
   std::string label = name.substr(0, name.find('.'));
   if (parent == domain_ || (parent == search_domain() && short_names_.contains(label)))
     return label;
-  return parent.empty() ? "" : name;
+  if (parent.empty()) return "";
+  const std::string wildcard = underlay_names_.contains(name) ? "" : settings_.wildcard_for(name);
+  return wildcard.empty() ? name : wildcard;
 }
 
 std::vector<Address> NameTable::addresses(std::string_view name) const {

@@ -46,7 +46,7 @@ class NameTable {
   // of custom records are left out.
   std::vector<std::string> routing_domains() const;
 
-  // Members, records, and the aliases whose target exists.
+  // Members, records, and the aliases whose target exists. Wildcards appear as "*.DOMAIN".
   const Names& names() const { return names_; }
   // The keys of names() that members have chosen for themselves.
   const std::set<std::string>& self_chosen() const { return self_chosen_; }
@@ -57,8 +57,9 @@ class NameTable {
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
   // The full names that show whether the host's resolver applies the settings: all records and
-  // aliases, and optionally one per split domain, which lookup() answers itself.
-  Names check_names(bool includes_split) const;
+  // aliases, and optionally one below each split domain and wildcard, which lookup() answers
+  // itself.
+  Names check_names(bool includes_subdomains) const;
 
   // If `name` is unknown but could refer to a member, returns that member's name or address.
   std::optional<std::string> missing_member(const std::string& name) const;

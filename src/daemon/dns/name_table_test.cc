@@ -142,6 +142,49 @@ TEST(NameTable, SettingsDoNotApplyToHubNames) {
   EXPECT_TRUE(names.split_resolvers("vpn.corp.example").empty());
 }
 
+// The example zone of RFC 4592 section 2.2.1, with a split domain as its delegation.
+TEST(NameTable, WildcardAnswersOnlyBelowTheClosestEncloser) {
+  const std::vector wild{Address::v4(10, 1, 0, 1)}, own{Address::v4(10, 1, 0, 2)};
+  NameTable::Sources sources{.underlay_names = {"hub.example"}};
+  sources.settings.records = {{"*.example", wild},
+                              {"host1.example", own},
+                              {"ssh.tcp.host2.example", own},
+                              {"*.deep.er.example", own},
+                              {"*.internal", wild}};
+  sources.settings.split["subdel.example"] = {*Endpoint::parse("10.1.0.2:53")};
+  const NameTable names("home", sources);
+  for (const char* name : {"host3.example", "foo.bar.example", "*.example", "a.internal"})
+    EXPECT_EQ(names.lookup(name).value().addresses, wild) << name;
+  for (const char* name : {"host1.example", "a.b.deep.er.example"})
+    EXPECT_EQ(names.lookup(name).value().addresses, own) << name;
+  for (const char* name :
+       {"example", "notexample", "a.host1.example", "host2.example", "telnet.tcp.host2.example",
+        "subdel.example", "host.subdel.example", "ghost.*.example", "deep.er.example",
+        "a.er.example", "hub.example", "bob.other.ginnel.internal"})
+    EXPECT_FALSE(names.lookup(name)) << name;
+  EXPECT_EQ(names.lookup("bob.home.ginnel.internal")->rcode, dns::Rcode::kNxDomain);
+  EXPECT_EQ(names.addresses("Host3.Example."), wild);
+  EXPECT_FALSE(names.lookup("1.0.1.10.in-addr.arpa"));
+}
+
+TEST(NameTable, WildcardAliasFollowsItsMember) {
+  NameTable::Sources sources;
+  sources.settings.aliases["*.apps.example"] = "bob";
+  sources.settings.split["apps.example"] = {*Endpoint::parse("10.1.0.2:53")};
+  NameTable names("home", sources);
+  EXPECT_EQ(names.routing_domains(), (std::vector<std::string>{names.domain(), "apps.example"}));
+  EXPECT_EQ(names.missing_member("wiki.apps.example"), "bob");
+  EXPECT_EQ(names.lookup("wiki.apps.example")->rcode, dns::Rcode::kNxDomain);
+  EXPECT_TRUE(names.check_names(true).empty());
+
+  const std::vector bob{Address::v4(10, 66, 0, 3)};
+  names.set_member("bob", NameTable::Member{bob});
+  EXPECT_EQ(names.lookup("wiki.apps.example")->alias_of, "bob.home.ginnel.internal");
+  EXPECT_EQ(names.lookup("wiki.apps.example")->addresses, bob);
+  EXPECT_EQ(names.check_names(true), (NameTable::Names{{"ginnel-check.apps.example", bob}}));
+  EXPECT_TRUE(names.check_names(false).empty());
+}
+
 TEST(NameTable, ListsRoutingDomainsWithinLimit) {
   NameTable::Sources sources = test_sources();
   const std::vector<std::string> expected{"home.ginnel.internal", "corp.example",

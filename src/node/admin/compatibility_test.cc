@@ -140,6 +140,19 @@ TEST_F(MixedReleases, OwnerSelectorsNeedTheLevel) {
   EXPECT_FALSE(reaches("hub", "admin"));  // neither has an owner
 }
 
+// 0.3 would drop the whole policy, and keep enforcing the previous rules.
+TEST_F(MixedReleases, DnsWildcardsNeedTheLevel) {
+  watch_limit_ = 0;
+  const records::Policy record{.dns = {.records = {{"*.example", {Address::v4(10, 1, 0, 8)}}}}};
+  const records::Policy alias{.dns = {.aliases = {{"*.example", "bob"}}}};
+  EXPECT_EQ(admin().apply_policy(now(), record, 0s).error().code, Errc::kVersion);
+  EXPECT_EQ(admin().apply_policy(now(), alias, 60s).error().code, Errc::kVersion);
+  raise_level();
+  ASSERT_TRUE(admin().apply_policy(now(), record, 0s));
+  wait(3s);
+  EXPECT_EQ(at("alice").dns(), record.dns);
+}
+
 TEST_F(MixedReleases, OldNodeIsRefusedAfterTheRaiseAndReturnsByUpgrading) {
   const LocalIdentity identity = enroll_without_starting(invite());
   const auto before = connect(identity, wire::kWireVersionMin);

@@ -1,5 +1,6 @@
 #include "proto/wire/dns_settings.h"
 
+#include <algorithm>
 #include <set>
 
 #include "base/internet.h"
@@ -11,6 +12,7 @@ namespace ginnel::wire {
 namespace {
 
 constexpr std::size_t kDnsNameBytesMax = 253;  // RFC 1035 section 2.3.4
+constexpr std::string_view kNetworksDomain = "ginnel.internal";
 
 void write_dns(Writer& w, const std::string& name) { write_text8(w, name); }
 void write_dns(Writer& w, const Address& address) { w.put(bytes_of(address.bytes)); }
@@ -68,10 +70,12 @@ bool has_valid_labels(std::string_view name) {
 }
 
 std::string dns_name_problem(const std::string& name) {
-  if (name.size() > kDnsNameBytesMax || !has_valid_labels(name)) return "not a valid host name";
+  const std::string_view labels = is_wildcard(name) ? parent_domain(name) : std::string_view(name);
+  if (labels.find('*') != labels.npos) return "write a wildcard as *.DOMAIN";
+  if (name.size() > kDnsNameBytesMax || !has_valid_labels(labels)) return "not a valid host name";
   if (is_in_domain(name, "localhost")) return "localhost is reserved";
   // This also protects the names of other networks on the same host.
-  if (is_in_domain(name, "ginnel.internal"))
+  if (is_in_domain(name, kNetworksDomain))
     return "write names in the network's domain without that domain";
   return "";
 }
@@ -89,6 +93,7 @@ std::string dns_value_problem(const DnsSettings&, const std::vector<Address>& ad
 }
 
 std::string dns_value_problem(const DnsSettings& settings, const std::string& target) {
+  if (is_wildcard(target)) return "the target cannot be a wildcard";
   if (settings.records.contains(target)) return "";
   if (is_valid_name(target) && !settings.aliases.contains(target)) return "";
   return "the target must be a member's short name or a record";
@@ -114,7 +119,20 @@ std::string dns_table_problem(const DnsSettings& settings, const DnsSettings::By
   return "";
 }
 
+// RFC 4592 section 2.2: a name exists if it or a name below it has an entry. A split domain counts,
+// like a delegation.
+bool dns_name_exists(const DnsSettings& settings, std::string_view name) {
+  const auto is_within = [&](const auto& entry) { return is_in_domain(entry.first, name); };
+  return name == kNetworksDomain || std::ranges::any_of(settings.records, is_within) ||
+         std::ranges::any_of(settings.aliases, is_within) ||
+         std::ranges::any_of(settings.split, is_within);
+}
+
 }  // namespace
+
+std::string_view parent_domain(std::string_view name) {
+  return is_absolute_name(name) ? name.substr(name.find('.') + 1) : std::string_view();
+}
 
 bool is_in_domain(std::string_view name, std::string_view domain) {
   if (!name.ends_with(domain)) return false;
@@ -135,6 +153,9 @@ std::string DnsSettings::problem() const {
         dns_table_problem(*this, split)}) {
     if (!text.empty()) return text;
   }
+  for (const auto& [domain, resolvers] : split) {
+    if (is_wildcard(domain)) return domain + ": a split domain includes its subdomains without *";
+  }
   std::size_t domains = split.size();
   for (const auto& [name, addresses] : records) domains += is_absolute_name(name);
   for (const auto& [name, target] : aliases) {
@@ -147,6 +168,27 @@ std::string DnsSettings::problem() const {
   Writer w(buffer);
   write_dns(w, *this);
   return w.ok() ? "" : "larger than 32 KiB when encoded";
+}
+
+bool DnsSettings::has_wildcards() const {
+  const auto has_one = [](const auto& table) {
+    const auto first = table.lower_bound("*.");
+    return first != table.end() && is_wildcard(first->first);
+  };
+  return has_one(records) || has_one(aliases);
+}
+
+// RFC 4592 section 3.3.1: only the wildcard below the closest encloser, which is the longest
+// ancestor that exists, can answer. A wildcard makes its own parent exist, so that can only be the
+// nearest one, and only if the next name on the way down does not exist.
+std::string DnsSettings::wildcard_for(std::string_view name) const {
+  if (!has_wildcards()) return "";
+  for (; is_absolute_name(name); name = parent_domain(name)) {
+    const std::string wildcard = "*." + std::string(parent_domain(name));
+    if (records.contains(wildcard) || aliases.contains(wildcard))
+      return dns_name_exists(*this, name) ? "" : wildcard;
+  }
+  return "";
 }
 
 Result<DnsSettings, Drop> parse_dns_settings(ConstBytes body) {

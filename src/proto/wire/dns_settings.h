@@ -16,7 +16,7 @@
 namespace ginnel::wire {
 
 // Names are lowercase, without a trailing dot. In records and aliases, a name without dots is
-// relative to the network's domain.
+// relative to the network's domain, and "*.DOMAIN" is a wildcard.
 struct DnsSettings {
   static constexpr std::size_t kBytesMax = std::size_t{32} << 10;
   static constexpr std::size_t kAddressesMax = 32;  // per record
@@ -33,10 +33,17 @@ struct DnsSettings {
 
   // Describes the first violated constraint. Empty if the settings are valid.
   std::string problem() const;
+  bool has_wildcards() const;
+  // The wildcard record or alias that answers for the full name `name`, by the rules of RFC 4592.
+  // Empty if there is none, which includes all names that have an entry of their own.
+  std::string wildcard_for(std::string_view name) const;
   friend bool operator==(const DnsSettings&, const DnsSettings&) = default;
 };
 
 inline bool is_absolute_name(std::string_view name) { return name.find('.') != name.npos; }
+inline bool is_wildcard(std::string_view name) { return name.starts_with("*."); }
+// Removes the first label. Empty if there is no other.
+std::string_view parent_domain(std::string_view name);
 // Returns true if `name` is `domain` or lies below it.
 bool is_in_domain(std::string_view name, std::string_view domain);
 // Converts to lowercase and removes a trailing dot.
