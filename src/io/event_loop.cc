@@ -146,6 +146,7 @@ void EventLoop::record_turn(Instant start, Instant end) {
     turn_window_end_ = end + kTurnWindow;
   }
   longest_turn_ = std::max(longest_turn_, end - start);
+  busy_time_ += end - start;
 }
 
 Nanoseconds EventLoop::longest_turn() const {

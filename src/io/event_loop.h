@@ -83,6 +83,8 @@ class EventLoop {
 
   // The longest time that the handlers of one iteration have taken in the last one to two minutes.
   Nanoseconds longest_turn() const;
+  // The total time that finished iterations have taken, without the waits between them.
+  Nanoseconds busy_time() const { return busy_time_; }
 
  private:
   struct Watched {
@@ -110,6 +112,7 @@ class EventLoop {
   Task after_iteration_;
   Instant turn_window_end_;
   Nanoseconds longest_turn_{}, previous_longest_turn_{};  // in this window and the one before
+  Nanoseconds busy_time_{};
   std::atomic<bool> stopped_{false};
   std::mutex posted_mutex_;
   std::vector<Task> posted_;  // guarded by posted_mutex_

@@ -73,7 +73,7 @@ ginnel_module(node_core
   SOURCES common/route.cc core/address_pool.cc core/directory.cc core/events.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
     identity/pins.cc identity/trust_store.cc
-    session_state/hello_exchange.cc session_state/hub_link.cc
+    session_state/bypass_policy.cc session_state/hello_exchange.cc session_state/hub_link.cc
     session_state/peer_link.cc session_state/session_table.cc
   DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane
     ginnel_directory ginnel_kcp ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records
@@ -122,7 +122,7 @@ ginnel_test(node_test
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/path_manager_test.cc port_search/port_search_manager_test.cc routes/route_manager_test.cc
     session/authorization_test.cc session/backlog_test.cc session_state/hello_exchange_test.cc
-    session_state/hub_link_test.cc session_state/ip_mode_test.cc
+    session_state/bypass_policy_test.cc session_state/hub_link_test.cc session_state/ip_mode_test.cc
     session_state/message_duplicator_test.cc session_state/peer_link_test.cc
     session_state/peer_timeout_test.cc session_state/session_table_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc

@@ -30,6 +30,10 @@ bool has_high_rtt(const Session& session, std::optional<Nanoseconds> rtt) {
   return rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
 }
 
+bool is_overruled(const Session& session, IpMode::Reason reason) {
+  return session.repair && session.repair->bypass.overrules(reason);
+}
+
 SessionRepair& repair_of(Session& session) {
   if (!session.repair) session.repair = std::make_unique<SessionRepair>();
   return *session.repair;
@@ -62,6 +66,7 @@ void retire_link(SessionTable& sessions, SessionRepair& repair) {
 bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
                              std::optional<Nanoseconds> rtt) {
   if (!session.is_ready()) return false;
+  if (session.repair) session.repair->ip_bytes += packet.size();
   if (shaper_.shapes_ip(session)) add_reason(now, session, IpMode::kHubRate, rtt);
   if (needs_precaution(session, rtt)) add_reason(now, session, IpMode::kPrecaution, rtt);
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
@@ -144,7 +149,7 @@ bool LinkRepairManager::can_manage(const Session& session) const {
 // losses, so a loss report would come too late.
 bool LinkRepairManager::needs_precaution(const Session& session,
                                          std::optional<Nanoseconds> rtt) const {
-  if (session.repair && session.repair->is_fast) return false;
+  if (is_overruled(session, IpMode::kPrecaution)) return false;
   return has_high_rtt(session, rtt) && session.is_ready() && can_manage(session);
 }
 
@@ -161,7 +166,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   };
   if (std::ranges::none_of(session.key_pairs, is_busy)) return;
   if (!repair_of(session).meter.is_due(now)) return;
-  if (has_high_rtt(session, rtt)) check_speed(now, session);
+  check_benefit(now, session, rtt);
   check_saturation(now, session, rtt);
   const auto losses = session.repair->meter.sample(
       now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
@@ -172,31 +177,43 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   }
 }
 
-// The control thread would limit a fast transfer. The receiving end counts it too, for its TCP
-// ACKs.
-void LinkRepairManager::check_speed(Instant now, Session& session) {
+void LinkRepairManager::check_benefit(Instant now, Session& session,
+                                      std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
-  if (now - repair.sustained.updated_at() < kTunables.mode.speed_interval) return;
-  repair.sustained.update(now, session.tx_total() + session.rx_total());
-  const double margin = repair.is_fast ? 1 : kTunables.mode.saturation_exit_ratio;
-  const bool is_fast = repair.sustained.rate > margin * kTunables.mode.saturation_rate_max ||
-                       total_rate(now) > margin * kTunables.mode.total_rate_max;
-  if (std::exchange(repair.is_fast, is_fast) == is_fast) return;
-  if (is_fast) repair.mode.remove(IpMode::kPrecaution);
-  out_.forwarding_changed(session.handle);
+  measure_total_rate(now);
+  const BypassPolicy::Sample sample{
+      .ip_bytes = repair.ip_bytes + session.traffic->sent_bytes.load(),
+      .total_bytes = session.tx_total() + session.rx_total(),
+      .rtt = rtt.value_or(kTunables.mode.default_rtt),
+      .is_managed = session.is_managed(),
+      .is_repairing = repair.mode.has(IpMode::kLoss),
+      .last_loss = repair.last_loss,
+      .loss_reported_at = repair.loss_reported_at};
+  switch (repair.bypass.update(now, sample, load_)) {
+    case BypassPolicy::Change::kNone: return;
+    case BypassPolicy::Change::kStepAside: {
+      IpMode mode = repair.mode;
+      for (const IpMode::Reason reason : {IpMode::kLoss, IpMode::kSaturated, IpMode::kPrecaution}) {
+        if (repair.bypass.overrules(reason)) mode.remove(reason);
+      }
+      set_mode(now, session, mode);
+      break;
+    }
+    case BypassPolicy::Change::kRepair: handle_loss(now, session, repair.info.loss, rtt); break;
+    case BypassPolicy::Change::kResume: break;
+  }
+  // The precaution diverts packets from the fast path before it has become a reason.
+  if (has_high_rtt(session, rtt)) out_.forwarding_changed(session.handle);
 }
 
-// Returns the sum over all high-RTT paths, which share the control thread.
-double LinkRepairManager::total_rate(Instant now) {
-  if (now - total_rate_at_ < kTunables.mode.speed_interval) return total_rate_;
+void LinkRepairManager::measure_total_rate(Instant now) {
+  if (!load_.is_relieved(now) || now - total_rate_at_ < kTunables.bypass.speed_interval) return;
   total_rate_at_ = now;
-  total_rate_ = 0;
+  double total = 0;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->repair) continue;
-    const ThroughputMeter& meter = session->repair->sustained;
-    if (now - meter.updated_at() < 2 * kTunables.mode.speed_interval) total_rate_ += meter.rate;
+    if (session->repair) total += session->repair->bypass.total_rate(now);
   }
-  return total_rate_;
+  load_.set_total_rate(now, total);
 }
 
 // TCP fills the bottleneck queue, which delays and drops interactive packets. Managing it moves
@@ -208,7 +225,7 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
   const Instant since = std::exchange(repair.saturated_since, std::nullopt).value_or(now);
   if (repair.demand.rate < kTunables.mode.saturation_rate_min ||
       repair.demand.rate > kTunables.mode.saturation_rate_max || rtt < kTunables.mode.lan_rtt_max ||
-      !can_manage(session))
+      !can_manage(session) || is_overruled(session, IpMode::kSaturated))
     return;
   PeerLink& link = use_link(now, session, rtt);
   if (!session.is_managed()) link.request_rtt_sample();
@@ -240,6 +257,10 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
                                     std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = repair_of(session);
   repair.loss_reported_at = repair.last_loss = now;
+  if (is_overruled(session, IpMode::kLoss)) {
+    repair.info.loss = loss;  // in case the traffic slows down
+    return;
+  }
   if (!config_.repair) repair.info = {.loss = loss, .is_recommended = true};
   const bool was_on = repair.mode.has(IpMode::kLoss), was_managed = session.is_managed();
   add_reason(now, session, IpMode::kLoss, rtt);
@@ -252,7 +273,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
 
 void LinkRepairManager::add_reason(Instant now, Session& session, IpMode::Reason reason,
                                    std::optional<Nanoseconds> rtt) {
-  if (!can_manage(session)) return;
+  if (!can_manage(session) || is_overruled(session, reason)) return;
   use_link(now, session, rtt);
   IpMode mode = session.repair->mode;
   mode.add(reason);

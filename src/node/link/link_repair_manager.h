@@ -1,5 +1,5 @@
 // Owns each session's transport (peer_link.h), and collects the reasons for which IP packets use it
-// instead of the fast path (ip_mode.h).
+// instead of the fast path (ip_mode.h), unless repair has stepped aside (bypass_policy.h).
 #pragma once
 #include "node/core/component.h"
 #include "node/link/relay_shaper.h"
@@ -32,6 +32,8 @@ class LinkRepairManager : Component {
   void set_socket_drops(Instant now, std::uint32_t total) {
     if (std::exchange(socket_drops_, total) != total) overflow_at_ = now;
   }
+  // Takes the time that the control thread has spent working since it started.
+  void set_busy_time(Instant now, Nanoseconds total) { load_.set_busy_time(now, total); }
   // Call after receiving packets. Checks for inbound loss and outbound queueing.
   void check_path(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_timeout(Instant now, Session& session, const PeerLink::Deliver& deliver);
@@ -54,8 +56,8 @@ class LinkRepairManager : Component {
   bool can_manage(const Session& session) const;
   bool needs_precaution(const Session& session, std::optional<Nanoseconds> rtt) const;
   void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
-  void check_speed(Instant now, Session& session);
-  double total_rate(Instant now);
+  void check_benefit(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  void measure_total_rate(Instant now);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_loss_report(Instant now, Session& session, wire::LossReport report,
                           std::optional<Nanoseconds> rtt);
@@ -68,7 +70,7 @@ class LinkRepairManager : Component {
   const RelayShaper& shaper_;
   std::uint32_t socket_drops_ = 0;
   Instant overflow_at_;
-  double total_rate_ = 0;  // bytes per second; cached
+  ControlLoad load_;
   Instant total_rate_at_;
 };
 

@@ -11,6 +11,7 @@
 #include "dataplane/traffic.h"
 #include "node/channels/channels.h"
 #include "node/common/config.h"
+#include "node/session_state/bypass_policy.h"
 #include "node/session_state/hello_exchange.h"
 #include "node/session_state/hub_link.h"
 #include "node/session_state/ip_mode.h"
@@ -127,8 +128,8 @@ struct SessionRepair {
   RepairInfo info;                // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
-  ThroughputMeter sustained;  // both directions
-  bool is_fast = false;       // too fast to manage as a precaution
+  std::uint64_t ip_bytes = 0;  // sent through the control thread
+  BypassPolicy bypass;
 };
 
 // A hub has many idle sessions, so empty members must not allocate. Queues are lists because an

@@ -173,9 +173,7 @@ struct TransportTunables {
     // Higher loss indicates an outage or a path switch.
     double outage_loss = 0.4;  // empirical
     // Above this RTT, one early loss slows a TCP connection for seconds.
-    Nanoseconds high_rtt = 40ms;        // empirical
-    Nanoseconds speed_interval = 2s;    // empirical: longer than the overshoot of Startup
-    double total_rate_max = 300e6 / 8;  // bytes per second, of all such paths; empirical
+    Nanoseconds high_rtt = 40ms;  // empirical
     // Saturation counts only in this range of rates, in bytes per second. Voice calls use less, and
     // faster traffic stays on the forwarding threads.
     double saturation_rate_min = 32'000;     // empirical
@@ -188,6 +186,26 @@ struct TransportTunables {
     std::uint8_t measured_hold_seconds = 60;   // loss and saturation; empirical
     std::uint8_t known_hold_seconds = 3;       // other reasons; empirical: outlasts a loss report
   } mode;
+
+  // When repair steps aside.
+  struct Bypass {
+    Nanoseconds speed_interval = 2s;  // empirical: longer than the overshoot of Startup
+    float rate_gain = 0.5;            // per sample; empirical
+    // The control thread is saturated if it is this busy in two consecutive intervals.
+    double busy_ratio = 0.75;            // empirical
+    Nanoseconds load_interval = 300ms;   // empirical
+    Nanoseconds saturation_memory = 3s;  // empirical: outlasts the first trial
+    Nanoseconds hold_time = 60s;         // empirical
+    Nanoseconds loss_memory = 2s;        // empirical: several loss reports
+    // Despite loss, unaided traffic must keep this part of its managed rate. Slower traffic than
+    // lossy_rate_min, in bytes per second, is cheap to repair.
+    double kept_ratio = 0.75;         // empirical
+    double lossy_rate_min = 1e6;      // empirical
+    Nanoseconds slow_time = 450ms;    // plus two RTTs; empirical: longer than BBR's ProbeRTT
+    Nanoseconds trial_time = 1500ms;  // empirical: CUBIC slows down sooner at 0.1% loss
+    Nanoseconds trial_spacing = 10s;  // after a failure on any path; empirical
+    std::array<Nanoseconds, 4> retry_delays = {1min, 4min, 16min, 64min};  // empirical
+  } bypass;
 
   // A session's transport state and status.
   struct Link {

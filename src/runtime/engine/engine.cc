@@ -328,16 +328,17 @@ void Engine::deliver_to_core(PathId path, std::span<const io::Received> received
   }
 }
 
-void Engine::report_socket_drops(Instant now) {
-  if (now < next_drop_check_) return;
-  next_drop_check_ = now + kTunables.meter.sample_interval / 2;
+void Engine::report_load(Instant now) {
+  if (now < next_load_report_) return;
+  next_load_report_ = now + kTunables.meter.sample_interval / 2;
   const std::uint32_t drops = socket_drops();
   node_->link_repair().set_socket_drops(now, drops);
+  node_->link_repair().set_busy_time(now, loop_->busy_time());
 }
 
 void Engine::pump() {
   const Instant now = io::now();
-  report_socket_drops(now);
+  report_load(now);
   if (!leaving_) beacons_->flush();
   while (const auto command = node_->port_searches().poll_command())
     search_sockets_->execute(*command);

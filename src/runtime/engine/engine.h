@@ -146,7 +146,7 @@ class Engine {
   Result<node::PersistentState, Error> load_stored();
   Result<store::Records, Error> load_metadata();
   std::uint64_t next_epoch();
-  void report_socket_drops(Instant now);
+  void report_load(Instant now);
   void receive(io::UdpSocket& socket, PathId path);
   void deliver_to_core(PathId path, std::span<const io::Received> received);
   void handle(node::Event event);
@@ -203,7 +203,7 @@ class Engine {
   std::unique_ptr<io::UdpSocket> probe_;                        // node::kProbeSocket
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"
   std::unique_ptr<io::PunchedSockets> punched_;
-  Instant next_drop_check_;
+  Instant next_load_report_;
   std::optional<SocketOutbox> outbox_;
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;

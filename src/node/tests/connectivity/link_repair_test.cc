@@ -442,17 +442,42 @@ TEST_F(NodeLinkRepairTest, HighRttPathIsBypassedOnlyWhileItIsFast) {
   }
 }
 
-TEST_F(NodeLinkRepairTest, BusyNodeBypassesHighRttPaths) {
-  const auto carol = start_direct("carol");
-  ASSERT_TRUE(wire_.run(5s, [&] { return sees_online(*carol, "bob"); }));
-  for (int tick = 0; tick < 150; ++tick) {
-    for (TestNode* peer : {alice_.get(), bob_.get(), carol.get()}) {
-      hub_->node->sessions().find(peer->node->self().id)->tx_bytes += 140 * 12'500;
-      send_between(*hub_, *peer, 1, 16ms);
-      send_between(*peer, *hub_, 1, 17ms);
+TEST_F(NodeLinkRepairTest, SaturatedNodeDropsPrecautionButRepairsLoss) {
+  const Session& session = *alice_->node->sessions().find(hub_->node->self().id);
+  send_to(*hub_, 400);
+  ASSERT_TRUE(session.is_managed());
+  for (Nanoseconds busy = 0s; busy < 2s; busy += 100ms) {
+    alice_->node->link_repair().set_busy_time(wire_.now(), busy);
+    for (int i = 0; i < 10; ++i) {
+      send_to(*hub_, 1);
+      send_between(*hub_, *alice_, 1, 5ms);
     }
   }
-  EXPECT_FALSE(hub_->node->sessions().find(alice_->node->self().id)->is_managed());
+  EXPECT_FALSE(session.is_managed());
+  send_to(*hub_, 2000);
+  EXPECT_FALSE(session.is_managed()) << "the thread is idle only because of the bypass";
+  wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
+  send_to(*hub_, 400);
+  EXPECT_TRUE(alice_->node->status().peer_info(wire_.now(), hub_->node->self().id)->repair.is_on);
+}
+
+TEST_F(NodeLinkRepairTest, LossEnablesRepairOnlyOnceFastTrafficSlowsDown) {
+  const Session& session = *alice_->node->sessions().find(bob_->node->self().id);
+  const auto transfer = [&](unsigned mbits, Nanoseconds time) {
+    for (; time > 0s; time -= 10ms) {
+      session.traffic->sent_bytes += mbits * 1250;  // as a forwarding thread would
+      send(1);
+      send_between(*bob_, *alice_, 1, 5ms);
+    }
+  };
+  transfer(500, 3s);
+  set_loss(0.05);
+  for (int i = 0; i < 50; ++i) {
+    transfer(500, 100ms);
+    ASSERT_FALSE(session.is_managed());
+  }
+  transfer(50, 1500ms);
+  EXPECT_TRUE(session.is_managed());
 }
 
 TEST_F(NodeLinkRepairTest, IdleHighRttPathStopsBeingManaged) {
