@@ -1,4 +1,5 @@
 ginnel_module(congestion
-  SOURCES bbr.cc inflight_hi.cc loss_model.cc pacer.cc path_transport.cc queue_model.cc
+  SOURCES bbr.cc delay_cap.cc inflight_hi.cc loss_model.cc pacer.cc path_transport.cc
+    queue_model.cc
   DEPS ginnel::recovery
-  TESTS inflight_hi_test.cc path_transport_test.cc)
+  TESTS delay_cap_test.cc inflight_hi_test.cc path_transport_test.cc)
