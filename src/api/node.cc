@@ -250,7 +250,7 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
          .peer = std::string(peer),
          .channel = std::string(channel),
          .timeout = timeout,
-         .data = broker::make_payload(to_vector(data)),
+         .data = impl_->client().outgoing()->copy(data),
          .headers = *std::move(headers)},
         [name = std::string(channel), done = std::move(done)](broker::Completed result) {
           if (result.error) return done(Fail(*std::move(result.error)));

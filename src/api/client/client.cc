@@ -120,7 +120,7 @@ void Client::send_acked(const std::vector<std::string>& peers, std::string_view 
   state->reached.resize(peers.size());
   state->remaining = peers.size();
   state->done = std::move(done);
-  const broker::Payload payload = broker::make_payload(to_vector(data));
+  const broker::Payload payload = out_->copy(data);
   std::vector<std::uint64_t> ids;
   for (std::size_t i = 0; i < peers.size(); ++i) {
     ids.push_back(start({.kind = broker::Call::Kind::kAcked,

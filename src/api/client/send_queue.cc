@@ -117,8 +117,8 @@ ByteVector& SendQueue::batch_for(Windows::iterator window, std::size_t size) {
   Window& state = window->second;
   const bool is_open = state.last_call > sealed_;
   if (!is_open || state.last_batch->size() + size > wire::kBatchBytesMax) {
-    const auto bytes = std::make_shared<ByteVector>();
-    bytes->reserve(is_open ? std::max(size, wire::kBatchBytesMax) : size);
+    const auto bytes =
+        pool_->share(pool_->take(is_open ? std::max(size, wire::kBatchBytesMax) : size));
     add_batch(window, bytes);
     state.last_call = last_call_;
     state.last_batch = bytes.get();
@@ -193,7 +193,17 @@ std::uint64_t SendQueue::connection() const {
   return connection_;
 }
 
+// The pool has a timeout for as long as the attempts below continue.
+void SendQueue::trim_pool_when_idle() {
+  if (!pool_->is_active() || pool_->next_timeout()) return;
+  executor_->retry(kWaitMax, {}, [pool = pool_, executor = executor_.get()](bool is_last) {
+    pool->trim(executor->now());
+    return is_last || !pool->next_timeout();
+  });
+}
+
 std::vector<broker::Command> SendQueue::take() {
+  trim_pool_when_idle();
   const Guard lock(mutex_);
   is_awake_ = false;
   sealed_ = last_call_;

@@ -9,6 +9,7 @@
 
 #include "api/broker/protocol.h"
 #include "api/listener.h"
+#include "base/message_pool.h"
 
 namespace ginnel::api {
 
@@ -28,6 +29,8 @@ class SendQueue {
   // Errors: kWouldBlock, or the reason for abort().
   Result<void, Error> send(Kind kind, std::string_view peer, std::string_view channel,
                            ConstBytes data, std::string_view headers = {});
+  // Copies the data of a command into a reused buffer.
+  broker::Payload copy(ConstBytes data) { return pool_->copy(data); }
   // `connection` is the one on which the request arrived.
   Result<void, Error> reply(const broker::Deliver& request, std::uint64_t connection,
                             const wire::Reply& reply);
@@ -108,9 +111,11 @@ class SendQueue {
   void release(Windows::iterator window, std::size_t cost);
   void unblock(Guard& lock);
   void wake(Guard& lock);
+  void trim_pool_when_idle();
 
   const std::shared_ptr<Executor> executor_;
   const Executor::Task transmit_;
+  const std::shared_ptr<MessagePool> pool_ = std::make_shared<MessagePool>();
   ListenerList<broker::Undelivered, ConstBytes> undelivered_;
   ListenerList<Id, std::string> writable_;
 

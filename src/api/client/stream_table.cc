@@ -175,7 +175,7 @@ Result<void, Error> StreamTable::finish(State& stream) {
 }
 
 void StreamTable::push_write(State& stream, ConstBytes data) {
-  broker::StreamWrite command{stream.number, std::make_shared<ByteVector>(to_vector(data))};
+  broker::StreamWrite command{stream.number, out_->copy(data)};
   stream.out.bytes += data.size();
   stream.cost += command.cost();
   backlog_ += command.cost();

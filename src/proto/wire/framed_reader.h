@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/message_pool.h"
 #include "proto/wire/drop.h"
 
 namespace ginnel::wire {
@@ -58,8 +59,13 @@ class FramedReader {
   // Total size of the current message including its header; 0 until the header is complete.
   std::size_t message_size() const { return header_ ? Header::kBytes + header_->body_size() : 0; }
   // Allocates the announced size of the current body, for a caller that has accounted for it.
-  void reserve_body() {
-    if (header_) body_.reserve(header_->body_size());
+  void reserve_body(MessagePool* pool = nullptr) {
+    if (!header_ || body_.capacity() >= header_->body_size()) return;
+    if (pool && body_.empty()) {
+      body_ = pool->take(header_->body_size());
+    } else {
+      body_.reserve(header_->body_size());
+    }
   }
   // Undoes reserve_body().
   void shrink_body() { body_.shrink_to_fit(); }

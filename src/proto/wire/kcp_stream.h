@@ -94,7 +94,7 @@ class KcpStreamReader {
     return is_open_ ? messages_.bytes_needed() : open_bytes_needed();
   }
   std::size_t message_size() const { return messages_.message_size(); }
-  void reserve_body() { messages_.reserve_body(); }
+  void reserve_body(MessagePool* pool = nullptr) { messages_.reserve_body(pool); }
   void shrink_body() { messages_.shrink_body(); }
   // Returns the OPEN header once, after it has been received.
   std::optional<KcpStreamOpen> take_open();
