@@ -31,7 +31,7 @@ TEST(MessagePool, SecondWaveOfMessagesAllocatesNoBuffers) {
 
 TEST(MessagePool, BuffersAreEmptyAndFitTheirSize) {
   const auto pool = std::make_shared<MessagePool>();
-  Rng rng(Rng::Key{1});
+  Rng rng = Rng::from_seed(1);
   for (int i = 0; i < 2000; ++i) {
     const auto size = static_cast<std::size_t>(rng.below(4 * kLargeBytes));
     const auto buffer = pool->share(pool->take(size));

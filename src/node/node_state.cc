@@ -47,7 +47,7 @@ NodeState::NodeState(Config node_config, LocalIdentity local_identity,
       handshakes(stored.handshakes),
       device(device_config(config, handshakes, wall), identity.session.clone(), rng.fork("wg"), now,
              wall),
-      sessions(epoch) {
+      sessions(epoch, config.window_budget_bytes) {
   trust.pins().load(stored.pins);
   trust.authority().load(stored.records);
   // The certificate may have expired, or the clock may be wrong. Renewal and the hub diagnosis

@@ -6,24 +6,36 @@
 //   PeerBudget peer(budget);
 //   if (!peer.try_charge_receive(size)) ...  // retry after budget.take_freed()
 //
+// On a path with a large bandwidth-delay product, the node's WindowBudget grants a peer more (see
+// window_growth.h). The peer's bytes count against that grant first, and only the rest is charged
+// here.
+//
 // Each peer has a quota per direction, so one that declares large messages without sending them, or
 // never acknowledges, stalls only its own traffic. Runs on the node thread.
 #pragma once
 #include <algorithm>
 #include <cstddef>
+#include <memory>
+#include <optional>
 #include <utility>
 
+#include "base/message_pool.h"
+#include "node/channels/window_growth.h"
 #include "proto/wire/kcp_stream.h"
 
 namespace ginnel::node {
 
 // Default limit on unacknowledged bytes per channel.
 inline constexpr std::size_t kChannelWindowBytes = std::size_t{1} << 20;
-// Limit on high-BDP paths: 100 Mbit/s at 300 ms.
+// Limit without a grant: 100 Mbit/s at 300 ms.
 inline constexpr std::size_t kChannelWindowMax = std::size_t{4} << 20;
-// Limit on lossy paths, where each lost transmission blocks later data for another RTT: six RTTs at
-// 100 Mbit/s and 200 ms.
+// The same on lossy paths, where each lost transmission blocks later data for another RTT: six RTTs
+// at 100 Mbit/s and 200 ms.
 inline constexpr std::size_t kLossyWindowMax = std::size_t{16} << 20;
+// Limit with a grant. It fills kWindowSegmentsMax, which is 1 Gbit/s at about 170 ms.
+inline constexpr std::size_t kGrownWindowMax = std::size_t{24} << 20;
+// A window is this many BDPs, so that it never holds back a sender that doubles its rate each RTT.
+inline constexpr std::size_t kWindowBdps = 4;
 // Default KCP packet size. Fits the minimum MTU (1280 - IPv6 40 - UDP 8 - relay 16 - WireGuard 32 -
 // frame header 3 - epochs 4 - NUMBERED 7) even with WireGuard's 16-byte padding.
 inline constexpr std::size_t kBaseKcpPacketBytes = 1153;
@@ -59,11 +71,23 @@ inline constexpr std::size_t kByteStreamPressureBytes = std::size_t{2} << 20;
 // and prevents deadlock between two nodes whose budgets are full of messages for each other.
 inline constexpr std::size_t kReceiveReserveBytes = kPeerBytesMax + kLargestMessageBytes;
 
+// What the KCP streams of applications share with the rest of the node.
+struct SharedBuffers {
+  WindowBudget& windows;  // for grants, and for the segments in receive windows
+  const std::shared_ptr<MessagePool> messages = std::make_shared<MessagePool>();
+};
+
 class MemoryBudget {
  public:
+  // `shared` must outlive the budget. Without it, windows keep their base size.
   explicit MemoryBudget(std::size_t limit_bytes,
-                        std::size_t receive_reserve_bytes = kReceiveReserveBytes)
-      : limit_(limit_bytes), reserve_(std::min(receive_reserve_bytes, limit_bytes)) {}
+                        std::size_t receive_reserve_bytes = kReceiveReserveBytes,
+                        const SharedBuffers* shared = nullptr)
+      : limit_(limit_bytes),
+        reserve_(std::min(receive_reserve_bytes, limit_bytes)),
+        shared_(shared) {}
+
+  const SharedBuffers* shared() const { return shared_; }
 
   // Does not check the limit: PeerBudget enforces it, and guaranteed bytes may exceed the total.
   void charge_send(std::size_t bytes) { send_bytes_ += bytes; }
@@ -79,24 +103,33 @@ class MemoryBudget {
     const std::size_t max_bytes = limit_ - reserve_;
     return std::min(receive_available(), max_bytes - std::min(send_bytes_, max_bytes));
   }
-  void charge_window(std::size_t bytes) { window_bytes_ += bytes; }
-  void release_window(std::size_t bytes) { window_bytes_ -= bytes; }
+  void charge_window(std::size_t bytes) {
+    window_bytes_ += bytes;
+    if (shared_) shared_->windows.charge(bytes);
+  }
+  void release_window(std::size_t bytes) {
+    window_bytes_ -= bytes;
+    if (shared_) shared_->windows.release(bytes);
+  }
   std::size_t window_available() const {
-    return kWindowBytesMax - std::min(window_bytes_, kWindowBytesMax);
+    const std::size_t available = kWindowBytesMax - std::min(window_bytes_, kWindowBytesMax);
+    return shared_ ? std::min(available, shared_->windows.available()) : available;
   }
   // Records that a caller is waiting for space.
   void mark_exhausted() { exhausted_ = true; }
+  void mark_freed() { freed_ |= std::exchange(exhausted_, false); }
   // Returns true once when space is released after a failed charge.
   bool take_freed() { return std::exchange(freed_, false); }
 
  private:
   void release(std::size_t& account, std::size_t bytes) {
     account -= std::min(bytes, account);
-    if (bytes > 0 && std::exchange(exhausted_, false)) freed_ = true;
+    if (bytes > 0) mark_freed();
   }
 
   std::size_t limit_;
   std::size_t reserve_;
+  const SharedBuffers* shared_;
   std::size_t send_bytes_ = 0;
   std::size_t receive_bytes_ = 0;
   std::size_t window_bytes_ = 0;
@@ -117,8 +150,9 @@ class PeerBudget {
   // `guaranteed` bytes are always accepted. `extra_quota` raises the limit for this peer.
   bool try_charge_send(std::size_t bytes, std::size_t guaranteed = 0, std::size_t extra_quota = 0) {
     if (bytes > std::max(send_available(extra_quota), guaranteed)) return reject();
-    node_budget_.charge_send(part_below(kSendChargeMax, send_bytes_, bytes));
+    const std::size_t before = send_charge();
     send_bytes_ += bytes;
+    settle_send(before);
     return true;
   }
   bool try_charge_receive(std::size_t bytes, std::size_t extra_quota = 0) {
@@ -130,27 +164,58 @@ class PeerBudget {
     return true;
   }
   void release_send(std::size_t bytes) {
+    const std::size_t before = send_charge();
     send_bytes_ -= bytes;
-    node_budget_.release_send(part_below(kSendChargeMax, send_bytes_, bytes));
+    settle_send(before);
+    // Space within the grant also ends the wait of this peer's other streams.
+    if (growth_) node_budget_.mark_freed();
   }
   void release_receive(std::size_t bytes) {
     receive_bytes_ -= bytes;
     node_budget_.release_receive(bytes);
   }
   std::size_t send_available(std::size_t extra_quota = 0) const {
-    return available(send_bytes_, kPeerBytesMax + extra_quota, node_budget_.send_available());
+    return excess(send_growth(), send_bytes_) + free_send_quota(extra_quota);
   }
   void charge_window(std::size_t bytes) {
-    node_budget_.charge_window(part_below(kWindowChargeMax, window_bytes_, bytes));
+    const std::size_t before = window_charge();
     window_bytes_ += bytes;
+    settle_window(before);
   }
   void release_window(std::size_t bytes) {
+    const std::size_t before = window_charge();
     window_bytes_ -= bytes;
-    node_budget_.release_window(part_below(kWindowChargeMax, window_bytes_, bytes));
+    settle_window(before);
   }
   std::size_t window_available() const {
-    return available(window_bytes_, kPeerWindowBytes, node_budget_.window_available());
+    return excess(receive_growth(), window_bytes_) + free_window_quota();
   }
+
+  // Each asks for a window of `bytes` more than the base size, for the next one or two
+  // kGrantReviewIntervals.
+  void request_send_growth(Instant now, std::size_t bytes) {
+    change_growth(now, [&](Growth& growth) { growth.send.request(bytes); });
+  }
+  void request_receive_growth(Instant now, std::size_t bytes) {
+    change_growth(now, [&](Growth& growth) { growth.receive.request(bytes); });
+  }
+  // How many bytes a window may currently add to its base size.
+  std::size_t send_growth() const { return growth_ ? growth_->send.allowed() : 0; }
+  std::size_t receive_growth() const { return growth_ ? growth_->receive.allowed() : 0; }
+  std::optional<Instant> next_timeout() const {
+    return growth_ ? std::optional(growth_->review_at) : std::nullopt;
+  }
+  void handle_timeout(Instant now) {
+    if (!growth_ || now < growth_->review_at) return;
+    change_growth(now, [&](Growth& growth) {
+      growth.send.review(send_bytes_, free_send_quota(0));
+      growth.receive.review(window_bytes_, free_window_quota());
+      growth.review_at = now + kGrantReviewInterval;
+    });
+    if (send_granted() == 0 && receive_granted() == 0) growth_.reset();
+  }
+
+  std::size_t send_bytes() const { return send_bytes_; }
   void mark_exhausted() { node_budget_.mark_exhausted(); }
   const MemoryBudget& node() const { return node_budget_; }
 
@@ -158,9 +223,51 @@ class PeerBudget {
   static constexpr std::size_t kSendChargeMax = kPeerBytesMax + kReplyReserveBytes;
   static constexpr std::size_t kWindowChargeMax = kPeerWindowBytes + 2 * kByteStreamPressureBytes;
 
-  // How many of the `bytes` on top of `base` lie below `limit`.
-  static std::size_t part_below(std::size_t limit, std::size_t base, std::size_t bytes) {
-    return std::min(bytes, limit - std::min(base, limit));
+  struct Growth {
+    Growth(Instant now, WindowBudget& budget)
+        : send(&budget), receive(&budget), review_at(now + kGrantReviewInterval) {}
+    WindowGrowth send;
+    WindowGrowth receive;
+    Instant review_at;
+  };
+
+  static std::size_t excess(std::size_t bytes, std::size_t limit) {
+    return bytes - std::min(bytes, limit);
+  }
+  std::size_t send_granted() const { return growth_ ? growth_->send.granted() : 0; }
+  std::size_t receive_granted() const { return growth_ ? growth_->receive.granted() : 0; }
+  std::size_t free_send_quota(std::size_t extra_quota) const {
+    return available(excess(send_bytes_, send_granted()), kPeerBytesMax + extra_quota,
+                     node_budget_.send_available());
+  }
+  std::size_t free_window_quota() const {
+    return available(excess(window_bytes_, receive_granted()), kPeerWindowBytes,
+                     node_budget_.window_available());
+  }
+  // What the node's budget holds for this peer.
+  std::size_t send_charge() const {
+    return std::min(excess(send_bytes_, send_granted()), kSendChargeMax);
+  }
+  std::size_t window_charge() const {
+    return std::min(excess(window_bytes_, receive_granted()), kWindowChargeMax);
+  }
+  void settle_send(std::size_t charge_before) {
+    node_budget_.charge_send(excess(send_charge(), charge_before));
+    node_budget_.release_send(excess(charge_before, send_charge()));
+  }
+  void settle_window(std::size_t charge_before) {
+    node_budget_.charge_window(excess(window_charge(), charge_before));
+    node_budget_.release_window(excess(charge_before, window_charge()));
+  }
+  template <class Change>
+  void change_growth(Instant now, Change change) {
+    if (!node_budget_.shared()) return;
+    if (!growth_) growth_ = std::make_unique<Growth>(now, node_budget_.shared()->windows);
+    const std::size_t send_before = send_charge();
+    const std::size_t window_before = window_charge();
+    change(*growth_);
+    settle_send(send_before);
+    settle_window(window_before);
   }
   static std::size_t available(std::size_t used, std::size_t peer_limit,
                                std::size_t node_available) {
@@ -177,6 +284,7 @@ class PeerBudget {
   std::size_t send_bytes_ = 0;     // at most the quota plus the per-stream guarantees
   std::size_t receive_bytes_ = 0;  // at most the quota
   std::size_t window_bytes_ = 0;
+  std::unique_ptr<Growth> growth_;  // null while the windows have their base size
 };
 
 }  // namespace ginnel::node

@@ -240,6 +240,7 @@ std::vector<std::uint64_t> Channels::abandon_unacked() {
 void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   invalidate_caches();
+  budget_.handle_timeout(now);
   if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
   for (const auto& control : controls_) {
     if (control) control->out.handle_timeout(now);
@@ -279,7 +280,7 @@ void Channels::handle_budget_freed() {
 }
 
 std::optional<Instant> Channels::next_timeout() const {
-  auto out = earlier(stall_check_at_, probe_at_);
+  auto out = earlier(earlier(stall_check_at_, probe_at_), budget_.next_timeout());
   for (const auto& control : controls_) {
     if (control) out = earlier(out, control->out.next_timeout());
   }

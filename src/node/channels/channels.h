@@ -59,6 +59,9 @@ inline constexpr std::size_t kLeaseWindowBytes = std::size_t{128} << 10;
 // since a peer can inflate it and then elicit window updates, which the budget does not cover.
 inline constexpr std::size_t kSegmentsInFlightMax = 1 << 15;
 
+// A longer RTT does not enlarge a receive window further.
+inline constexpr Nanoseconds kWindowRttMax = 1s;
+
 // Bulk streams get at least one frame in this many, so they are never starved.
 inline constexpr std::uint32_t kBulkFrameInterval = 8;
 
@@ -243,6 +246,7 @@ class Channels {
     bool is_reset = false;              // complete messages remain readable
     bool is_admitted = false;
     Instant progressed_at{};
+    ReadRateEstimator read_rate{};
   };
   using IncomingMap = std::map<std::uint32_t, std::unique_ptr<Incoming>>;
 
@@ -304,6 +308,7 @@ class Channels {
   Result<void, Drop> handle_window_segment(const kcp::Segment& segment);
   Result<void, Drop> handle_data_segment(Instant now, const kcp::Segment& segment);
   void release_stalled(Instant now);
+  void tune_window(Incoming& kcp_stream);
   void after_receive(Incoming& kcp_stream);
   KcpSendStream* find_outgoing(std::uint32_t number);
   void handle_segment_outcome(Instant now, const SentSegment& segment, bool is_lost);
@@ -344,6 +349,7 @@ class Channels {
   std::size_t outstanding_ = 0;  // see outstanding_messages()
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
+  std::uint16_t rtt_ms_ = 0;  // the path's minimum, as of the latest poll_frame()
 };
 
 }  // namespace ginnel::node

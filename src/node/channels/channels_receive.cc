@@ -242,10 +242,22 @@ void Channels::cancel(std::uint64_t id) {
   }
 }
 
+// Counts the next message as read. The arrival of the latest segment serves as the clock, because
+// the window matters only while data is arriving.
+void Channels::tune_window(Incoming& kcp_stream) {
+  kcp_stream.read_rate.on_read(peer_time_at_, kcp_stream.peek().body.size(), rtt_ms_ * 1ms);
+  const std::size_t window =
+      kWindowBdps * std::min(kcp_stream.read_rate.bdp(), kGrownWindowMax / kWindowBdps);
+  const std::size_t growth = window - std::min(window, kChannelWindowMax);
+  kcp_stream.set_growth(growth);
+  if (growth > 0) budget_.request_receive_growth(peer_time_at_, growth);
+}
+
 std::optional<ReceivedMessage> Channels::take(const KcpStreamKey& key) {
   Incoming* kcp_stream = oldest_incoming(key);
   if (!kcp_stream || !kcp_stream->is_ready()) return std::nullopt;
   invalidate_caches();
+  tune_window(*kcp_stream);
   auto message = kcp_stream->take();
   if (key.kind != KcpStreamKind::kReplies)
     last_taken_ = std::max(last_taken_, message.header.message_id);

@@ -9,6 +9,8 @@ namespace ginnel::node {
 using wire::FrameType;
 
 std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
+  if (packet.permit.min_rtt > 0ns)
+    rtt_ms_ = static_cast<std::uint16_t>(std::min(packet.permit.min_rtt, kWindowRttMax) / 1ms);
   if (packet.is_probe && !packet.needs_number && !has_unsent()) repeat_latest(now);
   if (nothing_to_send_ || !packet.permit.allows_urgent) return 0;
   if (in_flight_.size() >= kSegmentsInFlightMax) return 0;
@@ -72,7 +74,7 @@ std::optional<kcp::Segment> Channels::poll_streams(Instant now, const Packet& pa
     KcpSendStream& kcp_stream = *out_.at(number);
     if (kcp_stream.is_bulk() != bulk) continue;
     if (packet.is_control_only && !kcp_stream.key().is_kv()) continue;
-    kcp_stream.set_bdp(packet.permit.bdp_bytes, packet.permit.is_lossy);
+    kcp_stream.set_bdp(now, packet.permit.bdp_bytes, packet.permit.is_lossy);
     const auto segment = kcp_stream.poll_segment(now, packet_bytes, out);
     probe_at_ = earlier(probe_at_, kcp_stream.next_timeout());
     if (!kcp_stream.needs_poll()) {

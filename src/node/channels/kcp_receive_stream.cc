@@ -46,7 +46,8 @@ bool KcpReceiveStream<Decoder>::handle_push(const kcp::Segment& segment) {
     request_window_update();
     return false;
   }
-  segment_bytes_max_ = std::max(segment_bytes_max_, segment.payload.size());
+  segment_bytes_max_ =
+      std::max(segment_bytes_max_, static_cast<std::uint32_t>(segment.payload.size()));
   const bool is_next_to_decode = distance == 0 && in_order_cost_ == 0;
   const ConstBytes rest = is_next_to_decode ? decode(segment.payload) : segment.payload;
   if (is_next_to_decode && rest.empty()) {
@@ -102,7 +103,9 @@ ConstBytes KcpReceiveStream<Decoder>::decode(ConstBytes bytes) {
       missing_before_ = 0;
     }
     if (bytes.empty()) break;
-    decoder_.reserve_body();
+    // The chunks of byte streams are not shared, so they would never return to the pool.
+    const SharedBuffers* shared = is_byte_stream_ ? nullptr : budget_.node().shared();
+    decoder_.reserve_body(shared ? shared->messages.get() : nullptr);
     // Stop at the end of a header, since its message is not charged yet.
     const std::size_t size = std::min(bytes.size(), decoder_.bytes_needed());
     bytes = bytes.subspan(decoder_.feed(bytes.first(size)));
@@ -171,6 +174,11 @@ std::size_t KcpReceiveStream<Decoder>::backlog_bytes() const {
   return in_order_cost_ + ready_bytes_ - ready_.front().charge.bytes + decoded_bytes();
 }
 
+template <class Decoder>
+std::size_t KcpReceiveStream<Decoder>::path_window() const {
+  return kChannelWindowMax + std::min<std::size_t>(growth_, budget_.receive_growth());
+}
+
 // Follows the peer's remaining quota. A closed window always has a backlog, so pull() reopens it.
 template <class Decoder>
 std::size_t KcpReceiveStream<Decoder>::buffer_limit() const {
@@ -180,7 +188,7 @@ std::size_t KcpReceiveStream<Decoder>::buffer_limit() const {
   const std::size_t out_of_order = stored_cost_ - in_order_cost_;
   const std::size_t share = available + backlog + out_of_order;
   if (share < kPeerWindowBytes / 2 && backlog >= kStreamBacklogBytes) return kStreamBacklogBytes;
-  const std::size_t max_bytes = out_of_order > 0 ? kLossyWindowMax : kChannelWindowMax;
+  const std::size_t max_bytes = std::max(path_window(), out_of_order > 0 ? kLossyWindowMax : 0);
   return std::min({share, max_bytes, std::size_t{window_max_}});
 }
 
@@ -199,16 +207,16 @@ void KcpReceiveStream<Decoder>::update_throttle() {
 // The window starts at una, so out-of-order segments do not reduce it.
 template <class Decoder>
 std::uint16_t KcpReceiveStream<Decoder>::window() const {
-  static_assert(kLossyWindowMax / kBaseKcpPacketBytes < kWindowSegmentsMax);
   std::size_t limit = buffer_limit();
   if (is_throttled_) {
     limit = std::min(limit, kStreamBacklogBytes);
   } else if (is_byte_stream_ && backlog_bytes() >= kStreamBacklogBytes) {
     // The larger window of a lossy path would let one paused reader use up the peer's quota.
-    limit = std::min(limit, kChannelWindowMax);
+    limit = std::min(limit, path_window());
   }
   const std::size_t free_bytes = limit - std::min(limit, backlog_bytes());
-  return static_cast<std::uint16_t>(free_bytes / segment_cost(segment_bytes_max_));
+  const std::size_t segments = free_bytes / segment_cost(segment_bytes_max_);
+  return static_cast<std::uint16_t>(std::min<std::size_t>(segments, kWindowSegmentsMax));
 }
 
 template <class Decoder>

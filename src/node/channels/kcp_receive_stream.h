@@ -27,7 +27,7 @@ class KcpReceiveStream {
 
   // `window_max` caps the window if the sender is known to have a lower limit.
   KcpReceiveStream(std::uint32_t number, PeerBudget& budget,
-                   std::uint32_t window_max = kLossyWindowMax)
+                   std::uint32_t window_max = kGrownWindowMax)
       : number_(number), window_max_(window_max), budget_(budget) {}
   ~KcpReceiveStream();
   KcpReceiveStream(const KcpReceiveStream&) = delete;
@@ -42,6 +42,8 @@ class KcpReceiveStream {
   void release_stalled();
   void use_reply_reserve() { extra_quota_ = kReplyReserveBytes; }
   void mark_byte_stream() { is_byte_stream_ = true; }
+  // Adds to the base window, as far as the peer's grant allows.
+  void set_growth(std::size_t bytes) { growth_ = static_cast<std::uint32_t>(bytes); }
 
   void request_window_update() { owes_window_update_ = true; }
   bool owes_window_update() const { return owes_window_update_; }
@@ -84,6 +86,7 @@ class KcpReceiveStream {
   void release(Charge charge);
   std::size_t decoded_bytes() const;
   std::size_t backlog_bytes() const;
+  std::size_t path_window() const;
   std::size_t buffer_limit() const;
   void update_throttle();
   std::uint16_t window() const;
@@ -104,7 +107,8 @@ class KcpReceiveStream {
   std::size_t undecoded_bytes_ = 0;  // data in stored_ before next_
   std::size_t front_offset_ = 0;     // decoded bytes of the first stored segment
   std::size_t missing_before_ = 0;   // as of the last release_stalled()
-  std::size_t segment_bytes_max_ = kBaseKcpPacketBytes - kcp::kHeaderBytes;  // largest so far
+  std::uint32_t segment_bytes_max_ = kBaseKcpPacketBytes - kcp::kHeaderBytes;  // largest so far
+  std::uint32_t growth_ = 0;
   std::uint32_t extra_quota_ = 0;
   bool owes_window_update_ = false;
   bool notified_ = false;

@@ -18,10 +18,16 @@ KcpSendStream::KcpSendStream(std::uint32_t number, KcpStreamKey key, ConstBytes 
   unsent_.message = queued_.begin();
 }
 
-void KcpSendStream::set_bdp(std::size_t bdp_bytes, bool is_lossy) {
-  const std::uint64_t round_trips = is_lossy ? 6 : 4;
-  const std::uint64_t max_bytes = is_lossy ? kLossyWindowMax : kChannelWindowMax;
-  path_window_ = static_cast<std::uint32_t>(std::min(round_trips * bdp_bytes, max_bytes));
+void KcpSendStream::set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy) {
+  const std::uint64_t bdps = is_lossy ? kWindowBdps + 2 : kWindowBdps;
+  const std::size_t base = is_lossy ? kLossyWindowMax : kChannelWindowMax;
+  const auto useful =
+      static_cast<std::size_t>(std::min<std::uint64_t>(bdps * bdp_bytes, kGrownWindowMax));
+  // The application or the receiver's window may be the limit, and then a grant would be wasted.
+  const std::size_t wanted = std::min(useful, 2 * budget_.send_bytes());
+  if (wanted > kChannelWindowMax) budget_.request_send_growth(now, wanted - kChannelWindowMax);
+  const std::size_t allowed = std::max(base, kChannelWindowMax + budget_.send_growth());
+  path_window_ = static_cast<std::uint32_t>(std::min(useful, allowed));
 }
 
 bool KcpSendStream::is_under_pressure() const {
@@ -64,14 +70,14 @@ std::size_t KcpSendStream::capacity() const {
   return available - std::min(available, wire::kMessageHeaderBytes);
 }
 
+// Only the first entry can be the preamble, or have an acknowledged header.
 std::size_t KcpSendStream::outstanding_data() const {
+  if (queued_.empty()) return 0;
+  const QueuedMessage& first = queued_.front();
   const std::uint64_t acked = write_offset_ - outstanding_;
-  std::size_t out = 0;
-  for (const QueuedMessage& message : queued_) {
-    const std::uint64_t begin = std::max(message.begin + message.header_bytes, acked);
-    if (message.end() > begin) out += static_cast<std::size_t>(message.end() - begin);
-  }
-  return out;
+  const std::uint64_t begin = std::max(first.begin + first.header_bytes, acked);
+  return static_cast<std::size_t>(write_offset_ - begin) -
+         (queued_.size() - 1) * wire::kMessageHeaderBytes;
 }
 
 bool KcpSendStream::push(ConstBytes header, ConstBytes data, const Payload& payload) {

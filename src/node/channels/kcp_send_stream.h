@@ -59,7 +59,7 @@ class KcpSendStream {
   const KcpStreamKey& key() const { return key_; }
 
   // Sizes the window as a multiple of the BDP, since each loss costs another RTT.
-  void set_bdp(std::size_t bdp_bytes, bool is_lossy);
+  void set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy);
   bool is_bulk() const { return outstanding_ > kSparseBytesMax; }
   // An empty stream accepts a message of any valid size; otherwise it must fit the window.
   bool can_accept(std::size_t bytes) const;
@@ -82,7 +82,7 @@ class KcpSendStream {
 
   // Unacknowledged bytes, including message headers.
   std::size_t outstanding() const { return outstanding_; }
-  // Unacknowledged bytes, excluding message headers.
+  // Unacknowledged bytes, excluding message headers. Not for control streams.
   std::size_t outstanding_data() const;
   // The largest message that fits the window. An empty stream accepts larger ones.
   std::size_t capacity() const;

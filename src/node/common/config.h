@@ -109,6 +109,7 @@ struct Config : Settings {
   bool lan_discovery = false;        // the driver must serve Node::lan_discovery()
   std::size_t tun_mtu = 1392;        // bytes
   std::size_t streams_max = 16'384;  // byte streams; see streams_for_memory()
+  std::size_t window_budget_bytes = std::size_t{256} << 20;  // see window_budget_for_memory()
   // Enables gossip. The node fills in the name and address.
   std::optional<swim::Config> gossip;
   // The driver encrypts and decrypts data on its own threads; see ForwardingControl.

@@ -71,7 +71,6 @@ bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
   if (needs_precaution(session, rtt)) add_reason(now, session, IpMode::kPrecaution, rtt);
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
   PeerLink& link = use_link(now, session, rtt);
-  grant_capacity(now, link, PeerLink::Direction::kOut);
   if (link.push(now, packet)) return true;
   ++sessions_.losses_of(session).ip_packets;
   out_.count_drop(DropReason::kCongestion);
@@ -89,10 +88,12 @@ Channels::Packet LinkRepairManager::next_packet(Instant now, const Session& sess
 PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
                                       std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = repair_of(session);
-  if (!repair.link)
-    repair.link = std::make_unique<PeerLink>(now, rtt, first_packet_number(now, session));
+  if (!repair.link) {
+    repair.link = std::make_unique<PeerLink>(now, rtt, first_packet_number(now, session),
+                                             &sessions_.window_budget());
+  }
   repair.link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
-  repair.link->set_datagram_fec(session.hello.negotiated().is_current());
+  repair.link->set_peer_is_current(session.hello.negotiated().is_current());
   if (session.is_managed() && !repair.next_review) repair.next_review = now + 1s;
   return *repair.link;
 }
@@ -122,19 +123,6 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
     return out_.count_drop(DropReason::kNotReady);
   PeerLink& link = use_link(now, session, rtt);
   out_.parsed(link.handle_frame(now, frame, deliver));
-  grant_capacity(now, link, PeerLink::Direction::kIn);
-}
-
-void LinkRepairManager::grant_capacity(Instant now, PeerLink& link,
-                                       PeerLink::Direction direction) const {
-  if (!link.needs_capacity(now, direction)) return;
-  std::size_t left = kTotalCapacity;
-  for (const auto& [handle, session] : sessions_.all()) {
-    if (!session->link() || session->link() == &link) continue;
-    left -= std::min(
-        left, session->repair->link->capacity(direction) - PeerLink::min_capacity(direction));
-  }
-  link.grant_capacity(now, direction, std::min(2 * link.capacity(direction), left / 4));
 }
 
 // --- reasons to manage IP packets
@@ -285,7 +273,6 @@ void LinkRepairManager::review(Instant now, Session& session) {
   SessionRepair& repair = *session.repair;
   const bool had_traffic =
       repair.link->last_push() + 1s >= *std::exchange(repair.next_review, std::nullopt);
-  repair.link->shrink();
   if (!had_traffic) return;
   IpMode mode = repair.mode;
   mode.on_second_with_traffic();

@@ -10,9 +10,6 @@ class LinkRepairManager : Component {
  public:
   LinkRepairManager(const NodeContext& node, const RelayShaper& shaper)
       : Component(node), shaper_(shaper) {}
-  // Node-wide buffer budget per direction, in packets of 1.5 KB. Every peer gets the minimum, and
-  // may grow to a quarter of what the others leave, so that a few peers cannot exhaust memory.
-  static constexpr std::size_t kTotalCapacity = 1 << 16;
 
   // Returns false if the IP packet bypasses the transport.
   bool push(Instant now, Session& session, ConstBytes packet, std::optional<Nanoseconds> rtt);
@@ -55,7 +52,6 @@ class LinkRepairManager : Component {
  private:
   bool can_manage(const Session& session) const;
   bool needs_precaution(const Session& session, std::optional<Nanoseconds> rtt) const;
-  void grant_capacity(Instant now, PeerLink& link, PeerLink::Direction direction) const;
   void check_benefit(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void measure_total_rate(Instant now);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);

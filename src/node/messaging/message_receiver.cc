@@ -146,7 +146,7 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   }
   while (auto message = channels.take(flow.key)) {
     wake(*session);
-    const auto buffer = std::make_shared<const ByteVector>(std::move(message->data));
+    const Payload buffer = pool_.share(std::move(message->data));
     const auto record = out_.parsed(wire::parse_record(*buffer));
     if (!record || message->id == 0) continue;
     const wire::RecordHeader& header = record->header;

@@ -64,11 +64,12 @@ class MessageReceiver : Component {
   static constexpr std::size_t kConfirmedBytesMax = std::size_t{8} << 20;
 
   MessageReceiver(const NodeContext& node, Subscriptions& subscriptions,
-                  SuspendedChannels& suspended)
+                  SuspendedChannels& suspended, MessagePool& pool)
       : Component(node),
         acl_(node.services.acl),
         subscriptions_(subscriptions),
-        suspended_(suspended) {}
+        suspended_(suspended),
+        pool_(pool) {}
 
   // --- Applications
 
@@ -152,6 +153,7 @@ class MessageReceiver : Component {
   Service<ChannelAcl> acl_;
   Subscriptions& subscriptions_;
   SuspendedChannels& suspended_;
+  MessagePool& pool_;
   std::map<HeldKey, Held> held_;
   DeadlineQueue<HeldKey> expiries_;
   std::map<Flow, HeldFlow> held_ids_;

@@ -127,6 +127,7 @@ std::optional<Instant> Messaging::next_deadline(const Session& session) {
 // --- Events
 
 void Messaging::pump(Instant now) {
+  buffers_.messages->trim(now);
   subscriptions_.advertise(now);
   receiver_.pump(now);
   sender_.pump(now);

@@ -16,9 +16,10 @@ class Messaging : Component {
   // `epoch` identifies this incarnation.
   Messaging(const NodeContext& node, std::uint64_t epoch)
       : Component(node),
+        buffers_{node.sessions.window_budget()},
         ids_(epoch),
         subscriptions_(node),
-        receiver_(node, subscriptions_, suspended_),
+        receiver_(node, subscriptions_, suspended_, *buffers_.messages),
         sender_(node, ids_, subscriptions_, receiver_, suspended_, budget_),
         streams_(node, ids_, subscriptions_),
         pings_(node) {}
@@ -86,7 +87,8 @@ class Messaging : Component {
   void update_peer_timeout(Instant now, Session& session);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
-    return earlier(earlier(sender_.next_timeout(), streams_.next_timeout()),
+    return earlier(earlier(earlier(sender_.next_timeout(), streams_.next_timeout()),
+                           buffers_.messages->next_timeout()),
                    earlier(receiver_.next_timeout(), subscriptions_.next_timeout()));
   }
 
@@ -101,7 +103,8 @@ class Messaging : Component {
   bool needs_eager_probe(Instant now, Session& session);
   void handle_peer_timeout(Instant now, Session& session);
 
-  MemoryBudget budget_{kNodeBudgetBytes};
+  const SharedBuffers buffers_;
+  MemoryBudget budget_{kNodeBudgetBytes, kReceiveReserveBytes, &buffers_};
   MessageIds ids_;
   Subscriptions subscriptions_;
   SuspendedChannels suspended_;

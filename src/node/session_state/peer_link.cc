@@ -14,6 +14,28 @@ using wire::FrameType;
 
 namespace {
 
+// The memory per buffered packet, with its metadata and its entries in queues or the reorder index.
+constexpr std::size_t kSlotBytes = 1600;
+
+// The budget that a buffer of this capacity needs. A receiver's FEC decoders grow with it.
+std::size_t grant_for(PeerLink::Direction direction, std::size_t capacity) {
+  const auto slots = [direction](std::size_t packets) {
+    if (direction == PeerLink::Direction::kOut) return packets;
+    return packets + std::min(packets, tunnel_arq::Receiver::kFecCapacity);
+  };
+  return (slots(capacity) - slots(PeerLink::min_capacity(direction))) * kSlotBytes;
+}
+
+// The inverse of grant_for(), rounded down to the size of an FEC decoder.
+std::size_t capacity_for(PeerLink::Direction direction, std::size_t grant_bytes) {
+  constexpr std::size_t kStep = tunnel_arq::SourceWindow::kCapacity;
+  const std::size_t base = PeerLink::min_capacity(direction);
+  std::size_t added = grant_bytes / kSlotBytes;
+  if (direction == PeerLink::Direction::kIn)
+    added -= std::min((added + 1) / 2, tunnel_arq::Receiver::kFecCapacity - base);
+  return base + added / kStep * kStep;
+}
+
 Bytes body_of(Bytes frame) { return frame.subspan(wire::kFrameHeaderBytes); }
 
 // The body must already be in `out`. Returns the frame size, or 0 for an empty body.
@@ -28,8 +50,12 @@ std::size_t write_header(FrameType type, std::size_t body_bytes, Bytes out) {
 static_assert(PeerLink::kOverheadBytes ==
               wire::kFrameHeaderBytes + tunnel_arq::Sender::kOverheadBytes + 1);
 
-PeerLink::PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first)
-    : path_(rtt, first), last_push_(now), last_active_(now) {}
+PeerLink::PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first,
+                   WindowBudget* budget)
+    : path_(rtt, first),
+      buffers_{{{WindowGrant(budget)}, {WindowGrant(budget)}}},
+      last_push_(now),
+      last_active_(now) {}
 PeerLink::~PeerLink() = default;
 
 void PeerLink::set_overhead_max(double ratio) {
@@ -64,6 +90,7 @@ std::uint64_t PeerLink::queue_drops() const { return sender_ ? sender_->stats().
 void PeerLink::reset_sender() {
   recovered_ = recovered();
   sender_.reset();
+  buffer(Direction::kOut).grant.set(0);
   bytes_before_ = overhead_before_ = 0;
   stream_bytes_ = stream_overhead_bytes_ = 0;
   copies_.clear();
@@ -77,6 +104,9 @@ bool PeerLink::push(Instant now, ConstBytes packet) {
     sender_->set_redundancy_ratio(overhead_max_);
     share_estimates(now);
   }
+  Buffer& out = buffer(Direction::kOut);
+  out.peak = std::max(out.peak, sender_->packets());
+  if (sender_->needs_capacity()) grow(now, Direction::kOut);
   return sender_->push(now, packet);
 }
 
@@ -164,7 +194,7 @@ void PeerLink::share_estimates(Instant now) {
   if (!sender_) return;
   const congestion::PathStats stats = path_.stats();
   auto params = tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats));
-  params.has_datagram_fec = has_datagram_fec_;
+  params.has_datagram_fec = is_peer_current_;
   sender_->set_path(params);
 }
 
@@ -175,24 +205,52 @@ std::size_t PeerLink::capacity(Direction direction) const {
   return receiver_ ? receiver_->capacity() : min_capacity(direction);
 }
 
-bool PeerLink::needs_capacity(Instant now, Direction direction) const {
-  if (now < capacity_retry_at_[static_cast<std::size_t>(direction)]) return false;
-  return direction == Direction::kOut ? sender_ && sender_->needs_capacity()
-                                      : receiver_ && receiver_->needs_capacity();
+std::size_t PeerLink::capacity_limit(Direction direction) {
+  std::size_t limit = is_peer_current_ ? tunnel_arq::kCapacityMax : tunnel_arq::kLegacyCapacityMax;
+  if (direction == Direction::kOut)
+    limit = std::min(limit, std::bit_ceil(tunnel_arq::Sender::useful_capacity(path_.stats())));
+  return std::min(limit, capacity_for(direction, buffer(direction).grant.fair_share()));
 }
 
-void PeerLink::grant_capacity(Instant now, Direction direction, std::size_t packets) {
-  if (packets <= capacity(direction))
-    capacity_retry_at_[static_cast<std::size_t>(direction)] = now + kTunables.link.capacity_retry;
+// The grant also covers the memory that a buffer cannot free yet.
+void PeerLink::set_capacity(Instant now, Direction direction, std::size_t packets) {
+  std::size_t allocated = 0;
   if (direction == Direction::kOut) {
-    sender_->grow_capacity(packets);
+    sender_->set_capacity(packets);
+    allocated = sender_->allocated();
   } else {
-    receiver_->grow_capacity(packets);
+    receiver_->set_capacity(packets);
+    allocated = receiver_->allocated();
   }
+  WindowGrant& grant = buffer(direction).grant;
+  grant.set(grant_for(direction, std::max(packets, allocated)));
+  if (grant.bytes() > 0 && !review_at_) review_at_ = now + kGrantReviewInterval;
 }
 
-void PeerLink::shrink() {
-  if (sender_) sender_->shrink_to(min_capacity(Direction::kOut));
+void PeerLink::grow(Instant now, Direction direction) {
+  const std::size_t packets = std::min(2 * capacity(direction), capacity_limit(direction));
+  if (packets > capacity(direction)) set_capacity(now, direction, packets);
+}
+
+// Gives back what the buffers do not use, and what exceeds their share now that others need some.
+void PeerLink::review_capacities(Instant now) {
+  review_at_.reset();
+  const auto review = [&](Direction direction, std::size_t buffered, std::size_t floor) {
+    const std::size_t current = capacity(direction);
+    const bool is_oversized = std::exchange(buffer(direction).peak, buffered) < current / 4;
+    const std::size_t wanted = is_oversized ? std::max(std::bit_ceil(current) / 2, floor) : current;
+    set_capacity(now, direction, std::min({wanted, current, capacity_limit(direction)}));
+  };
+  if (sender_) {
+    sender_->shrink_to(min_capacity(Direction::kOut));
+    review(Direction::kOut, sender_->packets(), min_capacity(Direction::kOut));
+  }
+  if (receiver_) {
+    // FEC decoders are in use even while no packet waits.
+    const bool is_receiving = now - last_arrival_ < kGrantReviewInterval;
+    review(Direction::kIn, receiver_->buffered(),
+           is_receiving ? tunnel_arq::Receiver::kFecCapacity : min_capacity(Direction::kIn));
+  }
 }
 
 // --- receiving
@@ -227,12 +285,16 @@ bool PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deli
   if (!frame) return false;
   ensure_receiver(frame->number);
   last_arrival_ = now;
+  receiver_->set_legacy_sender(!is_peer_current_);
   if (const auto received = receiver_->receive(now, *frame)) {
     path_.on_packet_received(now, received->number);
     while (const auto feedback = receiver_->poll_feedback()) path_.send_feedback(*feedback);
     if (!received->packet.empty()) deliver(received->packet);
   }
   deliver_buffered(deliver);
+  Buffer& in = buffer(Direction::kIn);
+  in.peak = std::max(in.peak, receiver_->buffered());
+  if (receiver_->needs_capacity()) grow(now, Direction::kIn);
   return true;
 }
 
@@ -243,7 +305,7 @@ void PeerLink::deliver_buffered(const Deliver& deliver) {
 // --- time
 
 std::optional<Instant> PeerLink::next_timeout() const {
-  std::optional<Instant> out = path_.next_timeout();
+  std::optional<Instant> out = earlier(path_.next_timeout(), review_at_);
   for (const auto& due : {path_.next_send(polled_at_), path_.next_ack(), copies_.next_timeout(),
                           sender_ ? sender_->next_timeout() : std::nullopt}) {
     if (due > polled_at_) out = earlier(out, due);
@@ -261,9 +323,13 @@ void PeerLink::handle_timeout(Instant now, const Deliver& deliver) {
       receiver_->handle_timeout(now);
       deliver_buffered(deliver);
     } while (receiver_->next_timeout() && *receiver_->next_timeout() <= now);
-    if (now - last_arrival_ >= kTunables.link.ip_idle_timeout) receiver_.reset();
+    if (now - last_arrival_ >= kTunables.link.ip_idle_timeout) {
+      receiver_.reset();
+      buffer(Direction::kIn).grant.set(0);
+    }
   }
   if (sender_ && now - last_push_ >= kTunables.link.ip_idle_timeout) reset_sender();
+  if (review_at_ && *review_at_ <= now) review_capacities(now);
   path_.handle_timeout(now);
   polled_at_ = now;
 }

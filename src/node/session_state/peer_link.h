@@ -8,7 +8,8 @@
 //   if (*link.next_timeout() <= now) link.handle_timeout(now, deliver);
 //   while (auto outcome = link.poll_outcome(now)) ...         // pass it to the KCP streams
 //
-// IP packets take 300 KB for sending and 60 KB for receiving, plus the buffered packets.
+// IP packets take 300 KB for sending and 60 KB for receiving, plus the buffered packets. Each
+// buffer grows with its use, as far as the node's WindowBudget allows.
 #pragma once
 #include <array>
 #include <functional>
@@ -16,6 +17,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/window_budget.h"
 #include "node/session_state/message_duplicator.h"
 #include "proto/congestion/path_transport.h"
 #include "proto/recovery/tunables.h"
@@ -37,15 +39,18 @@ class PeerLink {
   static constexpr std::size_t kOverheadBytes = wire::kFrameHeaderBytes + 10;
   static constexpr std::size_t kNumberedBytes = wire::kFrameHeaderBytes + 4;
 
-  PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first);
+  // `budget` must outlive the link. Without one, the buffers keep their min_capacity().
+  PeerLink(Instant now, std::optional<Nanoseconds> rtt, recovery::PacketNumber first,
+           WindowBudget* budget = nullptr);
   ~PeerLink();
 
   congestion::PathTransport& path() { return path_; }
   const congestion::PathTransport& path() const { return path_; }
   // Limits duplicates and FEC relative to the data sent (link.overhead_max).
   void set_overhead_max(double ratio);
-  // Compatibility with 0.3: it does not decode FEC for flows other than TCP.
-  void set_datagram_fec(bool is_decoded) { has_datagram_fec_ = is_decoded; }
+  // Compatibility with 0.3: it does not decode FEC for flows other than TCP, and its buffers are
+  // smaller.
+  void set_peer_is_current(bool is_current) { is_peer_current_ = is_current; }
   // Discards all queued and in-flight IP packets.
   void reset_sender();
   // Returns false if the IP packet was dropped.
@@ -77,11 +82,6 @@ class PeerLink {
     return direction == Direction::kOut ? 512 : 256;
   }
   std::size_t capacity(Direction direction) const;
-  // After a denied request, returns false for one second.
-  bool needs_capacity(Instant now, Direction direction) const;
-  void grant_capacity(Instant now, Direction direction, std::size_t packets);
-  // Shrinks the send buffer if it is empty.
-  void shrink();
 
   // Handles REPAIRED, NUMBERED and ACK frames.
   // Returns false if the frame is invalid.
@@ -106,6 +106,16 @@ class PeerLink {
   Instant last_push() const { return last_push_; }  // of an IP packet or a message
 
  private:
+  struct Buffer {
+    WindowGrant grant;     // for the memory beyond min_capacity()
+    std::size_t peak = 0;  // packets, since the last review
+  };
+
+  Buffer& buffer(Direction direction) { return buffers_[static_cast<std::size_t>(direction)]; }
+  std::size_t capacity_limit(Direction direction);
+  void set_capacity(Instant now, Direction direction, std::size_t packets);
+  void grow(Instant now, Direction direction);
+  void review_capacities(Instant now);
   void ensure_receiver(std::uint32_t number);
   bool handle_repaired(Instant now, ConstBytes body, const Deliver& deliver);
   void deliver_buffered(const Deliver& deliver);
@@ -118,7 +128,8 @@ class PeerLink {
   std::unique_ptr<tunnel_arq::Receiver> receiver_;
   std::uint64_t recovered_ = 0;  // offset added to the current sender's count
   std::uint64_t bytes_before_ = 0, overhead_before_ = 0;  // sender counters at reset_stats()
-  std::array<Instant, 2> capacity_retry_at_;              // indexed by Direction
+  std::array<Buffer, 2> buffers_;                         // indexed by Direction
+  std::optional<Instant> review_at_;                      // set while a buffer has a grant
   std::uint32_t last_number_ = 0;                         // last received
   std::uint8_t incarnation_ = 0;                          // of the latest sender
   Instant streams_backlogged_until_;  // expires, since streams may discard their backlog
@@ -127,7 +138,7 @@ class PeerLink {
   double stream_bytes_ = 0, stream_overhead_bytes_ = 0;  // estimated from the loss rate
   double overhead_max_ = kTunables.redundancy.default_ratio;
   bool wants_rtt_sample_ = false;
-  bool has_datagram_fec_ = false;
+  bool is_peer_current_ = false;
   Instant polled_at_;  // earlier send timers have had their chance
   Instant last_push_;
   Instant last_arrival_;  // of a REPAIRED frame

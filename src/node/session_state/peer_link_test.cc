@@ -24,6 +24,8 @@ TEST(PeerLink, SendTimersFireOnceIfNothingIsSent) {
 
 // A sender and a receiver; each test delivers packets by hand.
 struct LinkPair {
+  explicit LinkPair(WindowBudget* budget = nullptr)
+      : sender(now, 100ms, 1, budget), receiver(now, 100ms, 1, budget) {}
   bool push() {
     const Address any = *Address::parse("10.0.0.1");
     return sender.push(
@@ -49,7 +51,7 @@ struct LinkPair {
   }
 
   Instant now{1'000'000'000};
-  PeerLink sender{now, 100ms, 1}, receiver{now, 100ms, 1};
+  PeerLink sender, receiver;
   std::array<std::byte, 1400> out{};
   int delivered = 0;
 };
@@ -96,18 +98,76 @@ TEST(PeerLink, SendsAtMostThreeTimesToUnresponsivePeer) {
 
 TEST(PeerLink, EnforcesAndReleasesSendCapacity) {
   constexpr auto kOut = PeerLink::Direction::kOut;
-  LinkPair links;
+  LinkPair without_budget;
   int accepted = 0;
-  while (links.push()) ++accepted;
+  while (without_budget.push()) ++accepted;
   EXPECT_LE(accepted, 256);
-  ASSERT_TRUE(links.sender.needs_capacity(links.now, kOut));
-  links.sender.grant_capacity(links.now, kOut, 1024);
-  EXPECT_TRUE(links.push());
-  links.sender.shrink();
+
+  WindowBudget budget(32 << 20);
+  LinkPair links(&budget);
+  for (int i = 0; i < 400; ++i) ASSERT_TRUE(links.push());
   EXPECT_EQ(links.sender.capacity(kOut), 1024u);
-  for (int i = 0; i < 100; ++i) links.exchange();
-  links.sender.shrink();
+  EXPECT_GT(budget.used(), 512u * 1500);
+  for (int i = 0; i < 300; ++i) {
+    links.exchange();
+    for (PeerLink* link : {&links.sender, &links.receiver})
+      link->handle_timeout(links.now, [](ConstBytes) {});
+  }
   EXPECT_EQ(links.sender.capacity(kOut), PeerLink::min_capacity(kOut));
+  EXPECT_EQ(budget.used(), 0u);
+}
+
+// Sends packets behind a gap that it never fills.
+struct GapSender {
+  GapSender(Instant now, WindowBudget& budget, bool is_current = true)
+      : link(now, 100ms, 1, &budget) {
+    link.set_peer_is_current(is_current);
+  }
+  void send(Instant now, int count) {
+    const ByteVector packet(20);
+    std::array<std::byte, 64> out{};
+    for (int i = 0; i < count; ++i) {
+      seq += i == 1 ? 2 : 1;
+      const tunnel_arq::Frame frame{seq, 0, 0, tunnel_arq::Ordering::kLongWait, seq, packet};
+      const ConstBytes body = ConstBytes(out).first(frame.write(out));
+      link.handle_frame(now, {wire::FrameType::kRepaired, body}, [](ConstBytes) {});
+    }
+  }
+  std::size_t capacity() const { return link.capacity(PeerLink::Direction::kIn); }
+
+  PeerLink link;
+  std::uint32_t seq = 0;
+};
+
+TEST(PeerLink, ReorderBufferHoldsAGigabitPathUnlessThePeerIsOld) {
+  const Instant now{1'000'000'000};
+  for (const bool is_current : {true, false}) {
+    WindowBudget budget(window_budget_for_memory(std::uint64_t{1} << 30));
+    GapSender peer(now, budget, is_current);
+    peer.send(now, 14'000);
+    EXPECT_EQ(peer.capacity(), is_current ? 32'768 : tunnel_arq::kLegacyCapacityMax);
+  }
+}
+
+TEST(PeerLink, GreedyPeersShareTheBudgetOfASmallServer) {
+  Instant now{1'000'000'000};
+  WindowBudget budget(window_budget_for_memory(128 << 20));
+  std::vector<std::unique_ptr<GapSender>> peers;
+  for (int i = 0; i < 5; ++i) peers.push_back(std::make_unique<GapSender>(now, budget));
+  for (int second = 0; second < 8; ++second) {
+    for (const auto& peer : peers) {
+      peer->link.handle_timeout(now, [](ConstBytes) {});
+      peer->send(now, 6000);
+      ASSERT_LE(budget.used(), budget.limit());
+    }
+    now = now + 1s;
+  }
+  for (const auto& peer : peers) {
+    EXPECT_GE(peer->capacity(), 1024u);
+    EXPECT_LE(peer->capacity(), 2 * peers.back()->capacity());
+  }
+  peers.clear();
+  EXPECT_EQ(budget.used(), 0u);
 }
 
 TEST(PeerLink, IdleStreamsDoNotCountAsBacklog) {

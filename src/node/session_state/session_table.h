@@ -9,6 +9,7 @@
 #include <set>
 
 #include "base/timers.h"
+#include "base/window_budget.h"
 #include "node/session_state/session.h"
 #include "proto/wire/frame.h"
 
@@ -35,7 +36,12 @@ class SessionTable {
   static constexpr std::size_t kFewSessions = 16;
   static constexpr std::size_t kPollsPerTurn = 128;
 
-  explicit SessionTable(std::uint64_t own_epoch) : own_epoch_(own_epoch) {}
+  explicit SessionTable(std::uint64_t own_epoch,
+                        std::size_t window_budget_bytes = window_budget_for_memory(0))
+      : own_epoch_(own_epoch), window_budget_(window_budget_bytes) {}
+
+  WindowBudget& window_budget() { return window_budget_; }
+  const WindowBudget& window_budget() const { return window_budget_; }
 
   Session* find(wireguard::PeerHandle handle) const;
   // Returns the session with the outermost relay hub, or `session` itself if it is direct.
@@ -164,6 +170,7 @@ class SessionTable {
   }
 
   std::uint64_t own_epoch_;
+  WindowBudget window_budget_;   // must outlive the sessions
   std::uint64_t forgotten_ = 0;  // calls of forget()
   OwnedMap all_;
   std::vector<std::shared_ptr<void>> retired_;

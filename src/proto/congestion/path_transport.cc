@@ -33,11 +33,13 @@ bool PathTransport::wants_data_in_probe() const {
 }
 
 SendPermit PathTransport::permit(Instant now) const {
-  const double bdp = controller_->model().bandwidth * to_seconds(smoothed_rtt());
+  const CongestionController::Model model = controller_->model();
+  const double bdp = model.bandwidth * to_seconds(smoothed_rtt());
   return {.allows_bulk = may_send(now) || wants_data_in_probe(),
           .allows_urgent = may_send_urgent(now) || wants_data_in_probe(),
           .is_lossy = loss_.value * kParams.loss_memory >= 1,
-          .bdp_bytes = static_cast<std::uint32_t>(std::min<double>(bdp, INT32_MAX))};
+          .bdp_bytes = static_cast<std::uint32_t>(std::min<double>(bdp, INT32_MAX)),
+          .min_rtt = model.min_rtt};
 }
 
 void PathTransport::on_packet_sent(Instant now, std::size_t bytes, bool is_app_limited) {

@@ -2,6 +2,8 @@
 #pragma once
 #include <cstdint>
 
+#include "base/instant.h"
+
 namespace ginnel::congestion {
 
 struct SendPermit {
@@ -9,6 +11,7 @@ struct SendPermit {
   bool allows_urgent = false;   // packets of sparse, latency-sensitive flows
   bool is_lossy = false;        // packets were lost recently
   std::uint32_t bdp_bytes = 0;  // 0 if unknown
+  Nanoseconds min_rtt{0};       // 0 if unknown
 };
 
 }  // namespace ginnel::congestion

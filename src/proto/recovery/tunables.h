@@ -217,7 +217,6 @@ struct TransportTunables {
     // The IP sender and receiver are freed after this.
     Nanoseconds ip_idle_timeout = 60s;  // empirical
     Nanoseconds backlog_lifetime = 1s;  // of the KCP streams' last backlog; empirical
-    Nanoseconds capacity_retry = 1s;    // after a denied request for buffers; empirical
   } link;
 
   // Traffic through a rate-limited relay.

@@ -18,6 +18,14 @@ enum class Drop : std::uint8_t {
   kBufferFull,        // the reorder buffer is full
 };
 
+// The most packets that either end buffers, and so the distance in a flow's sequence numbers at
+// which the receiver stops waiting for a gap. This is almost five RTTs at 1 Gbit/s and 150 ms.
+inline constexpr std::size_t kCapacityMax = 1 << 16;
+// Enough for 100 Mbit/s on any path.
+inline constexpr std::size_t kDefaultCapacity = 1 << 13;
+// Compatibility with 0.3: its kCapacityMax.
+inline constexpr std::size_t kLegacyCapacityMax = 1 << 13;
+
 struct Frame {
   static constexpr std::size_t kHeaderBytes = 9;
   static constexpr std::size_t kFlows = 1 << 10;

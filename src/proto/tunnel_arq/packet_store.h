@@ -1,6 +1,7 @@
 // Bounded slab allocator for packets, with caller-defined metadata per slot. Grows 64 slots at a
-// time, up to `slots_max`.
+// time, up to a limit that may change.
 #pragma once
+#include <algorithm>
 #include <cstring>
 #include <memory>
 #include <vector>
@@ -18,9 +19,22 @@ class PacketStore {
  public:
   static constexpr std::size_t kBytesMax = 1520;  // per packet
 
-  explicit PacketStore(std::size_t slots_max) : slots_max_(slots_max) {}
+  explicit PacketStore(std::size_t slots_max) { set_limit(slots_max); }
 
-  void raise_limit(std::size_t slots_max) { slots_max_ = slots_max; }
+  // Packets in slots beyond a lowered limit stay where they are, but those slots are not reused. A
+  // later call frees their memory once all of them are empty.
+  void set_limit(std::size_t slots_max) {
+    slots_max_ = (slots_max + kChunk - 1) / kChunk * kChunk;
+    if (retired_.empty() && allocated() <= slots_max_) return;
+    free_.insert(free_.end(), retired_.begin(), retired_.end());
+    const auto beyond =
+        std::partition(free_.begin(), free_.end(), [&](Slot slot) { return slot < slots_max_; });
+    retired_.assign(beyond, free_.end());
+    free_.erase(beyond, free_.end());
+    if (slots_max_ + retired_.size() != allocated()) return;
+    chunks_.resize(slots_max_ / kChunk);
+    retired_ = std::vector<Slot>();
+  }
 
   // Returns kNoSlot if full.
   Slot add(ConstBytes packet) {
@@ -37,12 +51,13 @@ class PacketStore {
     to.size = static_cast<std::uint16_t>(packet.size());
     if (!packet.empty()) std::memcpy(to.bytes, packet.data(), packet.size());
   }
-  void remove(Slot slot) { free_.push_back(slot); }
+  void remove(Slot slot) { (slot < slots_max_ ? free_ : retired_).push_back(slot); }
 
   Meta& meta(Slot slot) { return entry(slot).meta; }
   Bytes packet(Slot slot) { return {entry(slot).bytes, entry(slot).size}; }
-  std::size_t size() const { return chunks_.size() * kChunk - free_.size(); }
-  bool is_full() const { return free_.empty() && chunks_.size() * kChunk >= slots_max_; }
+  std::size_t size() const { return allocated() - free_.size() - retired_.size(); }
+  // The slots that have memory are those below this number.
+  std::size_t allocated() const { return chunks_.size() * kChunk; }
 
  private:
   static constexpr std::size_t kChunk = 64;
@@ -54,17 +69,18 @@ class PacketStore {
 
   Entry& entry(Slot slot) { return chunks_[slot / kChunk][slot % kChunk]; }
   bool grow() {
-    if (chunks_.size() * kChunk >= slots_max_) return false;
-    const auto first = static_cast<Slot>(chunks_.size() * kChunk);
+    if (allocated() >= slots_max_) return false;
+    const auto first = static_cast<Slot>(allocated());
     chunks_.push_back(std::make_unique_for_overwrite<Entry[]>(kChunk));
-    free_.reserve(chunks_.size() * kChunk);
+    free_.reserve(std::bit_ceil(allocated()));
     for (Slot i = kChunk; i-- > 0;) free_.push_back(first + i);
     return true;
   }
 
-  std::size_t slots_max_;
+  std::size_t slots_max_ = 0;  // a multiple of kChunk
   std::vector<std::unique_ptr<Entry[]>> chunks_;
   std::vector<Slot> free_;
+  std::vector<Slot> retired_;  // empty slots beyond the limit
 };
 
 }  // namespace ginnel::tunnel_arq

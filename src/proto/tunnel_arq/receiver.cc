@@ -7,8 +7,6 @@
 namespace ginnel::tunnel_arq {
 namespace {
 
-// A packet this far ahead resynchronizes the flow.
-constexpr std::uint32_t kAheadMax = Receiver::kCapacityMax;
 // The start of a flow may be lost or reordered, so accept this many packets before the first one
 // seen.
 constexpr std::uint32_t kInitialLookback = 256;
@@ -26,13 +24,12 @@ constexpr std::uint32_t seq_add(std::uint32_t seq, std::uint32_t by = 1) {
 Receiver::Receiver(std::size_t capacity)
     : capacity_(std::min(capacity, kCapacityMax)), store_(capacity_) {}
 
-bool Receiver::needs_capacity() const {
-  return capacity_ < kCapacityMax && (store_.size() > capacity_ / 2 || lacks_decoder_);
-}
-
-void Receiver::grow_capacity(std::size_t capacity) {
-  capacity_ = std::clamp(capacity, capacity_, kCapacityMax);
-  store_.raise_limit(capacity_);
+void Receiver::set_capacity(std::size_t capacity) {
+  capacity_ = std::min(capacity, kCapacityMax);
+  store_.set_limit(capacity_);
+  lacks_decoder_ = false;
+  for (std::size_t i = capacity_ / SourceWindow::kCapacity; i < kDecoders; ++i)
+    decoders_.entries()[i] = {};
 }
 
 Nanoseconds Receiver::reorder_timeout(Ordering order) const {
@@ -117,7 +114,7 @@ Result<Receiver::Received, Drop> Receiver::handle_duplicate(const Frame& frame) 
 
 Result<Receiver::Received, Drop> Receiver::handle_out_of_order(Instant now, const Frame& frame,
                                                                std::uint32_t ahead) {
-  if (ahead >= kAheadMax) {
+  if (ahead >= ahead_max_) {
     if (flows_[frame.flow].buffered > 0) return handle_overflow(frame.flow);
     flows_[frame.flow].next_seq = seq_add(frame.seq);
     ++stats_.packets;
@@ -250,7 +247,7 @@ void Receiver::drain_decoder(Instant now, std::uint16_t id, FecDecoder& decoder)
   while (const auto source = decoder.poll()) {
     Flow& flow = flows_[id];
     const std::uint32_t ahead = distance(flow.next_seq, source->seq);
-    if (!flow.is_known || ahead >= kAheadMax) continue;
+    if (!flow.is_known || ahead >= ahead_max_) continue;
     if (is_buffered(id, source->seq)) continue;
     // FEC protects only the packet, so its ordering is derived as the sender did.
     const Ordering order = InnerPacket::parse(source->packet).value_or(InnerPacket()).order;

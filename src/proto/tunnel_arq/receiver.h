@@ -9,7 +9,7 @@
 //   if (receiver.next_timeout() <= now) receiver.handle_timeout(now);   // then poll()
 //
 // A gap blocks only its own flow, and only for a bounded time. Use one instance per session, across
-// all paths. Not thread-safe. Uses 50 KB, plus up to 8192 buffered packets and 2048 for FEC.
+// all paths. Not thread-safe. Uses 50 KB, plus up to capacity() buffered packets and 2048 for FEC.
 #pragma once
 #include <array>
 #include <map>
@@ -40,15 +40,24 @@ class Receiver {
     std::uint64_t dropped = 0;       // buffer full
   };
 
-  static constexpr std::size_t kCapacityMax = 1 << 13;  // packets
+  // The capacity from which all FEC decoders are available.
+  static constexpr std::size_t kFecCapacity = 2048;
 
   // `capacity` limits the reorder buffer, in packets. FEC decoders may store as many again, at 256
   // per bulk flow.
-  explicit Receiver(std::size_t capacity = kCapacityMax);
+  explicit Receiver(std::size_t capacity = kDefaultCapacity);
   std::size_t capacity() const { return capacity_; }
-  // Whether capacity is running low and is below the maximum.
-  bool needs_capacity() const;
-  void grow_capacity(std::size_t capacity);
+  // Whether capacity is running low. The buffer holds what arrives while a gap is repaired, so its
+  // use is itself a measurement of the bandwidth-delay product.
+  bool needs_capacity() const { return store_.size() > capacity_ / 2 || lacks_decoder_; }
+  // Lowering it drops no packets. Repeat the call until allocated() has followed.
+  void set_capacity(std::size_t capacity);
+  // The packets for which there is memory in the reorder buffer.
+  std::size_t allocated() const { return store_.allocated(); }
+  // Compatibility with 0.3: after an outage, its sender skips only kLegacyCapacityMax numbers.
+  void set_legacy_sender(bool is_legacy) {
+    ahead_max_ = is_legacy ? kLegacyCapacityMax : kCapacityMax;
+  }
 
   // On kBufferFull, the packet counts as lost and the gap is skipped, so call poll().
   Result<Received, Drop> receive(Instant now, ConstBytes body);
@@ -93,7 +102,7 @@ class Receiver {
     std::uint32_t first = 0;
     std::uint32_t size = 0;  // 0 if unused
   };
-  static constexpr std::size_t kDecoders = 8;
+  static constexpr std::size_t kDecoders = kFecCapacity / SourceWindow::kCapacity;
   static constexpr std::size_t kGaps = 256;  // the oldest is overwritten
 
   void reset_for_incarnation(std::uint8_t incarnation);
@@ -122,6 +131,7 @@ class Receiver {
 
   std::array<Flow, Frame::kFlows> flows_{};
   std::size_t capacity_;
+  std::size_t ahead_max_ = kCapacityMax;  // a packet this far ahead resynchronizes its flow
   PacketStore<Meta> store_;
   std::map<std::uint64_t, Slot> buffered_;  // by key()
   std::vector<std::uint16_t> blocked_;      // flows with buffered packets

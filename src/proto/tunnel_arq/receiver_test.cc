@@ -40,8 +40,32 @@ TEST(ArqReceiver, RestoresFlowOrder) {
 TEST(ArqReceiver, FlushesBufferOnLargeSequenceJump) {
   ReceiverHarness harness;
   for (const std::uint32_t seq : {1u, 3u, 4u}) harness.receive(seq);
-  harness.receive(2 + Receiver::kCapacityMax);
+  harness.receive(2 + kCapacityMax);
   EXPECT_EQ(harness.delivered, (Marks{1, 3, 4}));
+}
+
+// The jump that ends an outage for a sender of 0.3 is an ordinary gap on a long, fast path.
+TEST(ArqReceiver, ResynchronizesAtTheDistanceOfItsSender) {
+  for (const bool is_legacy : {true, false}) {
+    ReceiverHarness harness;
+    harness.receiver.set_legacy_sender(is_legacy);
+    harness.receive(1);
+    harness.receive(2 + kLegacyCapacityMax);
+    EXPECT_EQ(harness.delivered.size(), is_legacy ? 2u : 1u);
+  }
+}
+
+TEST(ArqReceiver, KeepsBufferedPacketsWhenCapacityFalls) {
+  ReceiverHarness harness{Receiver(256)};
+  harness.receive(0);
+  for (std::uint32_t seq = 2; seq < 200; ++seq) harness.receive(seq);
+  harness.receiver.set_capacity(64);
+  EXPECT_EQ(harness.receiver.allocated(), 256u);
+  harness.receive(1);
+  EXPECT_EQ(harness.delivered.size(), 200u);
+  EXPECT_TRUE(std::ranges::is_sorted(harness.delivered));
+  harness.receiver.set_capacity(64);
+  EXPECT_EQ(harness.receiver.allocated(), 64u);
 }
 
 TEST(ArqReceiver, AcceptsLatePacketsFromFlowStart) {
@@ -117,9 +141,9 @@ TEST(ArqReceiver, ResetsOnNewIncarnation) {
 TEST(ArqReceiver, EnforcesDefaultCapacity) {
   ReceiverHarness harness;
   harness.receive(0);
-  for (std::uint32_t i = 0; i < 3 * Receiver::kCapacityMax; ++i)
+  for (std::uint32_t i = 0; i < 3 * kDefaultCapacity; ++i)
     harness.receive(2 * i + 2, kStart, static_cast<std::uint16_t>(i % 1000));
-  EXPECT_LE(harness.receiver.buffered(), Receiver::kCapacityMax);
+  EXPECT_LE(harness.receiver.buffered(), kDefaultCapacity);
 }
 
 TEST(ArqReceiver, EnforcesCustomCapacity) {
@@ -135,7 +159,7 @@ TEST(ArqReceiver, RequestsCapacityBeforeOverflow) {
   for (std::uint32_t i = 2; i < 200; ++i) {
     harness.receive(i);
     if (harness.receiver.needs_capacity())
-      harness.receiver.grow_capacity(2 * harness.receiver.capacity());
+      harness.receiver.set_capacity(2 * harness.receiver.capacity());
   }
   EXPECT_EQ(harness.receiver.buffered(), 198u);
   EXPECT_EQ(harness.receiver.capacity(), 512u);

@@ -41,9 +41,19 @@ void Sender::set_path(const PathParams& path) {
   fec_.set_path(std::max(path.random_loss, prior_loss), path.burst, path.rtt);
 }
 
-void Sender::grow_capacity(std::size_t capacity) {
-  capacity_ = std::clamp(capacity, capacity_, kPacketsMax);
-  store_.raise_limit(capacity_);
+// Up to two BDPs are in flight, and the inner TCP needs as much again in the queue to keep sending
+// while a loss is repaired. The smoothed RTT would let a queue justify itself. On a slow path, the
+// number of flows and the size of their packets matter more than the BDP, hence the lower bound.
+std::size_t Sender::useful_capacity(const congestion::PathStats& path) {
+  constexpr double kBdps = 4;
+  constexpr double kBulkPacketBytes = 1280;
+  const double packets = kBdps * path.rate * to_seconds(path.min_rtt) / kBulkPacketBytes;
+  return static_cast<std::size_t>(std::clamp<double>(packets, kDefaultCapacity, kCapacityMax));
+}
+
+void Sender::set_capacity(std::size_t capacity) {
+  capacity_ = std::min(capacity, kCapacityMax);
+  store_.set_limit(capacity_);
 }
 
 void Sender::shrink_to(std::size_t capacity) {
@@ -235,11 +245,12 @@ void Sender::handle_feedback(std::uint32_t bits) {
   if (feedback.is_cumulative) {
     Flow& flow = flows_[feedback.flow];
     const std::uint32_t behind = (flow.next_seq - feedback.seq) % Feedback::kSeqModulus;
-    if (behind <= kPacketsMax) flow.cumulative_ack = (flow.next_seq - behind) % Frame::kSeqModulus;
+    if (behind <= kCapacityMax) flow.cumulative_ack = (flow.next_seq - behind) % Frame::kSeqModulus;
     return;
   }
   const Slot slot = fec_.find_slot(feedback.flow, feedback.seq);
-  if (slot == kNoSlot || store_.meta(slot).refs == 0) return;
+  // The FEC window outlasts its packets, whose slots may have been freed or reused since.
+  if (slot >= store_.allocated() || store_.meta(slot).refs == 0) return;
   Meta& meta = store_.meta(slot);
   if (!meta.has_seq || meta.flow != feedback.flow ||
       meta.seq % Feedback::kSeqModulus != feedback.seq)
@@ -256,7 +267,7 @@ bool Sender::is_obsolete(Slot slot) {
   if (meta.is_pure_ack && meta.has_seq && (!is_last(meta) || flows_[meta.flow].held_ack != kNoSlot))
     return true;
   const std::uint32_t ahead = (flows_[meta.flow].cumulative_ack - meta.seq) % Frame::kSeqModulus;
-  return meta.is_acked || (ahead > 0 && ahead <= kPacketsMax);
+  return meta.is_acked || (ahead > 0 && ahead <= kCapacityMax);
 }
 
 void Sender::schedule_copy(Instant now, Slot slot) {
@@ -292,7 +303,7 @@ void Sender::discard_all(Instant now) {
     flow.urgent = 0;
     flow.real_time = 0;
     // Skip far enough ahead that the receiver resynchronizes.
-    if (!has_discarded_) flow.next_seq = (flow.next_seq + kPacketsMax) % Frame::kSeqModulus;
+    if (!has_discarded_) flow.next_seq = (flow.next_seq + kCapacityMax) % Frame::kSeqModulus;
   }
   has_discarded_ = true;
   unacked_since_ = now;  // the window may stay full, so that nothing else is sent

@@ -21,8 +21,8 @@
 // lasting backlog, they leave through write_real_time(), outside congestion control, as in a plain
 // tunnel.
 //
-// Use one instance per session, across all paths. Not thread-safe. Uses 300 KB, plus up to 8192
-// queued or in-flight packets.
+// Use one instance per session, across all paths. Not thread-safe. Uses 300 KB, plus up to
+// capacity() queued or in-flight packets.
 #pragma once
 #include <array>
 #include <bitset>
@@ -46,7 +46,6 @@ namespace ginnel::tunnel_arq {
 
 class Sender {
  public:
-  static constexpr std::size_t kPacketsMax = 1 << 13;
   static constexpr std::size_t kPacketBytesMax = 1520;
   static constexpr std::size_t kOverheadBytes = Frame::kHeaderBytes;
   // The path tracks a real-time packet like any other, but the packet must not use up the window
@@ -85,14 +84,16 @@ class Sender {
 
   // Increment `incarnation` for each new Sender in a session, so that the peer resets its flow
   // state.
-  explicit Sender(std::uint8_t incarnation = 0, std::size_t capacity = kPacketsMax);
+  explicit Sender(std::uint8_t incarnation = 0, std::size_t capacity = kDefaultCapacity);
 
-  // Limit on queued and in-flight packets, from 512 to kPacketsMax.
+  // Limit on queued and in-flight packets, from 512 to kCapacityMax.
   std::size_t capacity() const { return capacity_; }
-  bool needs_capacity() const {
-    return capacity_ < kPacketsMax && store_.size() + kSparseReserve > capacity_ * 3 / 4;
-  }
-  void grow_capacity(std::size_t capacity);
+  bool needs_capacity() const { return store_.size() + kSparseReserve > capacity_ * 3 / 4; }
+  // The most that the path can use, according to its bandwidth-delay product.
+  static std::size_t useful_capacity(const congestion::PathStats& path);
+  // Lowering it drops no packets. Repeat the call until allocated() has followed.
+  void set_capacity(std::size_t capacity);
+  std::size_t allocated() const { return store_.allocated(); }  // packets
   // No-op unless the sender is empty.
   void shrink_to(std::size_t capacity);
 

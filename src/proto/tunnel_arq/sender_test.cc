@@ -65,13 +65,13 @@ TEST(ArqSender, RetransmitsLostPacket) {
 TEST(ArqSender, RetransmitsNearSequenceWraparound) {
   SenderHarness harness;
   Instant now = kBegin;
-  // Each peer timeout advances the sequence number by kPacketsMax.
+  // Each peer timeout advances the sequence number by kCapacityMax.
   for (std::uint32_t seq = 0;;) {
     now = now + 20s;
     ASSERT_TRUE(harness.sender.push(now, tcp(1, 7)));
     const std::uint32_t before = std::exchange(seq, harness.write(now).seq);
     ASSERT_TRUE(seq == 0 || seq > before + 1000);
-    if (seq >= Frame::kSeqModulus - Sender::kPacketsMax) break;
+    if (seq >= Frame::kSeqModulus - kCapacityMax) break;
     harness.sender.handle_outcome(now, {.number = harness.next - 1});
     ASSERT_TRUE(harness.sender.push(now, tcp(1, 8)));
     harness.write(now);

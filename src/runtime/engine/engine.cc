@@ -195,6 +195,7 @@ node::Config Engine::core_config() const {
   out.has_ip_stack = forwarding_threads_;
   out.tun_mtu = config.tun.mtu.value_or(out.tun_mtu);
   out.streams_max = node::streams_for_memory(io::memory_limit_bytes());
+  out.window_budget_bytes = window_budget_for_memory(io::memory_limit_bytes());
   out.watch_limit = config.network.watch_limit;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
   out.metered = config.network.metered;
