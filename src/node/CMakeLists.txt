@@ -26,7 +26,8 @@ ginnel_module(node_routing
     forwarding/forwarding_table.cc routes/route_manager.cc routes/route_policy.cc
     routes/route_table.cc routes/router_monitor.cc status/link_map.cc status/sighting_service.cc
     status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
-    tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc wg_clients/wg_client_manager.cc
+    tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
+    wg_clients/client_endpoint_cache.cc wg_clients/wg_client_manager.cc
   DEPS ginnel_node_hubs ginnel_node_messaging)
 
 # Finds peers and paths to them.

@@ -56,6 +56,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
       cluster_(state_.context(), state_.identity, state_.trust),
       directory_client_(state_.context(), state_.trust.pins(), state_.directory, hub_, paths_),
       wg_clients_(state_.context(), state_.trust, state_.handshakes),
+      client_endpoints_(state_.context(), sources_),
       health_(state_.context()),
       routes_(state_.context(), state_.trust, local_endpoints_, wg_clients_, records_, health_),
       connector_(state_.context()),
@@ -121,6 +122,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   if (!state_.identity.uses_shared_secret()) election_manager_.start(now, stored);
   locks_.start();
   records_changed(now);
+  client_endpoints_.start(now, stored.client_endpoints);
 }
 
 // Channels are charged to a budget that is destroyed before the session table.
@@ -165,6 +167,7 @@ void Node::leave(Instant now) {
   }
   if (is_hub()) hub_.store_all_sightings(now);
   peer_cache_.save();
+  client_endpoints_.flush();
   directory_client_.save();
   state_.handshakes.record_sent(now, state_.device.last_timestamp_sent());
   if (state_.handshakes.take_dirty()) state_.out.store(state_.handshakes.take_unsaved());

@@ -48,6 +48,7 @@
 #include "node/status/sighting_service.h"
 #include "node/status/status_view.h"
 #include "node/uplinks/uplink_manager.h"
+#include "node/wg_clients/client_endpoint_cache.h"
 
 namespace ginnel::node {
 
@@ -348,6 +349,7 @@ class Node final : ChangeObserver,
   GossipCluster cluster_;
   DirectoryClient directory_client_;
   WgClientManager wg_clients_;
+  ClientEndpointCache client_endpoints_;
   HealthReports health_;
   RouteManager routes_;
   Connector connector_;

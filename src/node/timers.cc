@@ -171,6 +171,7 @@ struct Node::TimerTable {
           node.handle_route_change(now, *moved);
       }),
       timer_of<&Node::peer_cache_>(),
+      timer_of<&Node::client_endpoints_>(),
       timer_of<&Node::lan_discovery_>(),
       timer_of<&Node::routes_>(),
       timer_of<&Node::election_manager_>(),
@@ -262,6 +263,7 @@ void Node::schedule_session(Instant now, Session& session) {
   table_builder_.review(session);
   messaging_.update_peer_timeout(now, session);
   crashes_.review(now, session);
+  if (session.wg_client) client_endpoints_.review(now, session);
   if (session.last_used > now - 1s && session.messages.has_unacknowledged()) {
     state_.idle.record_use(now);  // messages are in flight
     session.data_at = now;

@@ -39,6 +39,9 @@ inline constexpr const char* kRestoredRecord = "restored";
 // gives the database a schema version that 0.3 refuses.
 inline constexpr const char* kNewFormatsRecord = "new-formats";
 
+// Where this node last reached its WireGuard clients. 0.3 ignores it.
+inline constexpr const char* kClientEndpointsRecord = "client-endpoints";
+
 // Whether a stored record can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
 
@@ -74,6 +77,7 @@ struct PersistentState {
   StoredRecords directory{};   // EntryCache
   ByteVector policy_loss{};    // PolicyLoss
   ByteVector restored{};
+  ByteVector client_endpoints{};  // ClientEndpointCache
   RecordStatus election_status = RecordStatus::kIntact;
 };
 

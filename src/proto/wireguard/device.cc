@@ -178,9 +178,14 @@ void Device::start_handshake(Instant now, PeerHandle handle) {
 void Device::expedite_handshake(Instant now, PeerHandle handle) {
   Peer* peer = find(handle);
   if (peer == nullptr || peer->timing != Timing::kGinnel || !peer->outstanding) return;
-  const Instant due = std::max(now, peer->response_deadline());
-  if (due >= *peer->timers.deadline(PeerTimer::kRetransmit)) return;
-  peer->timers.set(PeerTimer::kRetransmit, due);
+  retransmit_by(handle, std::max(now, peer->response_deadline()));
+}
+
+void Device::retransmit_by(PeerHandle handle, Instant deadline) {
+  Peer* peer = find(handle);
+  if (peer == nullptr || !peer->outstanding) return;
+  if (deadline >= *peer->timers.deadline(PeerTimer::kRetransmit)) return;
+  peer->timers.set(PeerTimer::kRetransmit, deadline);
   schedule(*peer);
 }
 

@@ -150,6 +150,9 @@ class Device {
   void start_handshake(Instant now, PeerHandle peer);
   // Retransmits an overdue initiation early. Call when a Ginnel peer becomes reachable again.
   void expedite_handshake(Instant now, PeerHandle peer);
+  // Retransmits the outstanding initiation, if any, no later than `deadline`. The ones after it
+  // follow the usual schedule.
+  void retransmit_by(PeerHandle peer, Instant deadline);
   // Sets the minimum interval between initiations to a Ginnel peer that has ignored the first
   // three, unless it still sends with the current keys. Lowering it retries immediately.
   void set_retry_backoff(Instant now, Nanoseconds backoff);

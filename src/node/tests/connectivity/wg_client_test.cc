@@ -63,6 +63,15 @@ class WgClientInteropTest : public ::testing::Test {
     own_ = node_->self().addresses[0];
     configure_client({});
   }
+  // The node keeps only what it has stored so far. The client notices nothing.
+  void crash_and_restart(Nanoseconds downtime = 1s) {
+    now_ = now_ + downtime;
+    config_.wg_clients = {client_config_};
+    node_ = std::make_unique<Node>(config_, identity_.clone(), PersistentState::from_records(disk_),
+                                   ++epoch_, rng_.fork("restart" + std::to_string(now_.ns)), now_,
+                                   wall());
+    sent_to_.clear();
+  }
   // Adds the node as the client's peer.
   void configure_client(wireguard::PeerConfig config) {
     if (handle_.value() != 0) client_->remove_peer(handle_);
@@ -97,7 +106,7 @@ class WgClientInteropTest : public ::testing::Test {
   }
   void client_receives(const Endpoint& to, Bytes bytes) {
     sent_to_.push_back(to);
-    if (to != client_endpoint_) return;
+    if (to != client_endpoint_ || std::exchange(loses_next_, false)) return;
     const auto opened = client_->open(now_, kSocket, kNodeEndpoint, bytes);
     if (!opened || opened->plaintext.empty()) return;
     if (wire::inner_kind(opened->plaintext) == wire::InnerKind::kFrames) ++frames_;
@@ -108,6 +117,10 @@ class WgClientInteropTest : public ::testing::Test {
     drain(*node_, now_, node_box, [&](const Event& event) {
       if (std::holds_alternative<TunPacket>(event)) ++node_received_;
       if (const auto* notice = std::get_if<Notice>(&event)) notices_ += notice->text + "\n";
+      if (const auto* row = std::get_if<StoreRequest>(&event)) {
+        disk_[row->name] = row->bytes;
+        if (row->name == kClientEndpointsRecord) ++endpoint_writes_;
+      }
     });
     TestOutbox client_box{*this, false};
     drain(*client_, now_, client_box, [](const auto&) {});
@@ -139,6 +152,10 @@ class WgClientInteropTest : public ::testing::Test {
   std::vector<std::pair<Endpoint, ByteVector>> to_node_, to_client_;
   std::vector<Endpoint> sent_to_;  // the destinations of the node's datagrams
   std::string notices_;
+  StoredRecords disk_;
+  std::uint64_t epoch_ = 1;
+  bool loses_next_ = false;  // of the datagrams to the client
+  int endpoint_writes_ = 0;
   int node_received_ = 0, client_received_ = 0, frames_ = 0;
 };
 
@@ -203,6 +220,66 @@ TEST_F(WgClientInteropTest, RoamsOnAuthenticatedPackets) {
   node_sends();
   EXPECT_EQ(client_received_, 1);
   EXPECT_EQ(client_info().path.endpoint, client_endpoint_.text());
+}
+
+TEST_F(WgClientInteropTest, ResumesWithinTwoSecondsOfEveryRestart) {
+  start();
+  client_sends();
+  for (int round = 0; round < 40; ++round) {
+    run(rng_.between(ClientEndpointCache::kSaveInterval, 30s));
+    if (rng_.below(2) == 0) ++client_endpoint_.port;
+    client_sends();
+    run(1ms);
+    crash_and_restart(rng_.between(50ms, 5s));
+    loses_next_ = rng_.below(2) == 0;
+    run(1500ms);
+    const int before = node_received_;
+    client_sends();
+    ASSERT_EQ(node_received_, before + 1) << "round " << round;
+  }
+}
+
+TEST_F(WgClientInteropTest, ClientThatKeepsMovingCausesFewWrites) {
+  start();
+  client_sends();
+  for (int i = 0; i < 1000; ++i) {
+    ++client_endpoint_.port;
+    client_sends();
+    run(100ms);
+  }
+  EXPECT_LE(endpoint_writes_,
+            ClientEndpointCache::kSaveBurst + 100s / ClientEndpointCache::kSaveInterval);
+  ++client_endpoint_.port;
+  client_sends();
+  node_->leave(now_);
+  run_until_idle();
+  crash_and_restart();
+  run(1ms);
+  EXPECT_EQ(client_info().state, PeerState::kOnline) << "a clean stop saves the last change";
+}
+
+TEST_F(WgClientInteropTest, RestartDialsOnlyClientsThatStillHaveATunnel) {
+  start();
+  client_sends();
+  run(1s);
+  client_config_.key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
+  crash_and_restart();
+  run(10s);
+  EXPECT_THAT(sent_to_, ElementsAre());
+  EXPECT_TRUE(disk_.at(kClientEndpointsRecord).empty());
+}
+
+TEST_F(WgClientInteropTest, ForgetsAClientThatDoesNotRespondAfterARestart) {
+  start();
+  client_sends();
+  run(20s);
+  ++client_endpoint_.port;
+  crash_and_restart();
+  run(100s);
+  EXPECT_FALSE(sent_to_.empty());
+  crash_and_restart();
+  run(10s);
+  EXPECT_THAT(sent_to_, ElementsAre());
 }
 
 TEST_F(WgClientInteropTest, RetransmitsInitiationAfterFiveSeconds) {
