@@ -7,7 +7,7 @@ ginnel_module(daemon COLD
     overlay_dns.cc api/policy_api.cc api/api_router.cc
     api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
     api/api_table.cc api/route_api.cc
-    api/wait_api.cc api/wg_client_api.cc api_access.cc
+    api/wait_api.cc api/wg_choices.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
     cluster/member_names.cc cluster/metadata_api.cc diagnostics/checks.cc
@@ -25,7 +25,7 @@ ginnel_module(daemon COLD
     ginnel_runtime_forwarding
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS api/api_table_test.cc api/node_selection_test.cc node_events_test.cc
-    undelivered_log_test.cc diagnostics/checks_test.cc
+    api/wg_choices_test.cc undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc
     web_ui/liveness_probe_test.cc web_ui/metrics_test.cc)

@@ -69,6 +69,7 @@ void print_exported(Context& context, const Arguments& arguments, doc::WgExport 
     return;
   }
   if (!exported.warning.empty()) context.err << "warning: " << printable(exported.warning) << "\n";
+  for (const std::string& note : exported.notes) context.err << "note: " << printable(note) << "\n";
   const auto code = arguments.has("--qr") ? qr_code(settings, context.color) : std::nullopt;
   if (arguments.has("--qr") && !code)
     context.err << "warning: the configuration is too long for a QR code\n";
@@ -105,7 +106,10 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
                                .tags = arguments.all("--tag"),
                                .exit = arguments.has("--exit"),
                                .replace = arguments.has("--replace"),
-                               .tenure = *tenure};
+                               .tenure = *tenure,
+                               .no_exit = arguments.has("--no-exit"),
+                               .no_dns = arguments.has("--no-dns"),
+                               .fallback_dns = arguments.all("--fallback-dns")};
   if (arguments.has("--via")) request.via = arguments.get("--via");
   const auto response = doc::decode_response<doc::WgExport>(
       AdminClient(context, arguments).post("/v1/wg/export", request));
@@ -121,7 +125,8 @@ std::vector<Command> wg_commands() {
       {.name = "wg export",
        .synopsis = "NAME",
        .summary = "Add a WireGuard client and print its configuration",
-       .examples = {"ginnel wg export phone --via hub-a --qr", "ginnel wg export pc > pc.conf",
+       .examples = {"ginnel wg export phone --via hub-a --qr",
+                    "ginnel wg export pc --fallback-dns 192.0.2.53 > pc.conf",
                     "ginnel wg export laptop --public-key KEY"},
        .groups = {{.title = "Export",
                    .flags = {{.name = "--via",
@@ -134,6 +139,13 @@ std::vector<Command> wg_commands() {
                               .description = "print a QR code for the WireGuard app"},
                              {.name = "--exit",
                               .description = "route all client traffic through the exit node"},
+                             {.name = "--no-exit", .description = "with --replace: undo --exit"},
+                             {.name = "--fallback-dns",
+                              .value = "IP|none",
+                              .description = "resolver while the gateway is down; may be repeated",
+                              .repeatable = true},
+                             {.name = "--no-dns",
+                              .description = "leave the client's resolvers unchanged"},
                              {.name = "--tag",
                               .value = "K=V",
                               .description = "ACL tag; may be repeated",
@@ -145,7 +157,7 @@ std::vector<Command> wg_commands() {
                               .description = "use this key instead of generating a key pair"},
                              {.name = "--endpoint",
                               .value = "HOST:PORT",
-                              .description = "gateway address for the client",
+                              .description = "gateway address for the client, or auto",
                               .default_value = "its public address"}}}},
        .exits = {1, 3, 4, 5, 6},
        .run = run_wg_export,
@@ -154,8 +166,12 @@ std::vector<Command> wg_commands() {
        .notes =
            "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
            "public address, and can read and forge the client's traffic. This node needs an admin "
-           "key or, in a shared-secret network, must be the gateway.",
-       .conflicts = {{"--qr", "--public-key"}, {"--qr", "--json"}}},
+           "key or, in a shared-secret network, must be the gateway. --replace keeps the gateway "
+           "and every setting that you do not give again.",
+       .conflicts = {{"--qr", "--public-key"},
+                     {"--qr", "--json"},
+                     {"--exit", "--no-exit"},
+                     {"--no-dns", "--fallback-dns"}}},
   };
 }
 

@@ -1,6 +1,7 @@
 #include "daemon/api/wg_client_api.h"
 
 #include "base/printable.h"
+#include "daemon/api/wg_choices.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
@@ -28,11 +29,6 @@ json parse_remote_document(ConstBytes bytes) {
   const bool is_small = text.size() <= kRemoteDocumentBytesMax &&
                         std::ranges::count_if(text, is_open_bracket) <= kRemoteDocumentBracketsMax;
   return is_small ? json::parse(text, nullptr, false) : json();
-}
-
-Error export_usage_error(const doc::WgExportRequest& request, const std::string& reason,
-                         std::string hint) {
-  return {Errc::kUsage, "wg export " + request.name + ": " + reason, std::move(hint)};
 }
 
 // The overlay plus the routes that this node advertises or uses.
@@ -119,6 +115,42 @@ Result<node::WgClientOptions, Error> parse_client(const node::Node& node,
                                *tenure};
 }
 
+records::WgChoices inherited_choices(const std::optional<records::WgClientState>& previous,
+                                     const Id& gateway) {
+  if (!previous || !previous->profile) return {};
+  records::WgChoices out = previous->profile->as<records::WgProfile>().choices;
+  if (gateway != previous->gateway) out.endpoint.clear();  // it leads to the old gateway
+  return out;
+}
+
+// The DNS choices do not concern the gateway, so one of 0.3 can serve any request.
+doc::WgExportRequest request_for_gateway(doc::WgExportRequest request,
+                                         const records::WgChoices& choices) {
+  request.exit = choices.uses_exit;
+  request.endpoint = choices.endpoint;
+  request.no_exit = false;
+  request.no_dns = false;
+  request.fallback_dns.clear();
+  return request;
+}
+
+// The client works without a profile, and its key is signed by now, so a failure is only a note.
+std::optional<std::string> store_profile(node::Node& node, const records::WgClientState& client,
+                                         records::WgProfile profile) {
+  const std::string consequence = "--replace will not remember these settings: ";
+  if (!node.admin().stores_wg_profiles()) {
+    const bool has_no_replace = node.authority().uses_shared_secret();
+    if (has_no_replace || profile.choices == records::WgChoices()) return std::nullopt;
+    return consequence + "storing them needs `ginnel level --raise`";
+  }
+  profile.id = client.id;
+  profile.key = client.key;
+  profile.gateway = client.gateway;
+  const auto stored = node.admin().set_wg_profile(io::now(), profile);
+  if (stored) return std::nullopt;
+  return consequence + stored.error().text;
+}
+
 std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
   std::vector<std::string> out;
   for (const Address& address : addresses) out.push_back(address.text());
@@ -133,23 +165,39 @@ WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
 
 void WgClientApi::add_client(const ExportCall& call, const local_api::Responder& responder) {
   node::Node& node = daemon_.node();
-  const auto client = parse_client(node, call.request);
-  if (!client) return responder.fail(client.error());
-  const OnSettings on_settings = [=, this](const Settings& settings) {
+  auto parsed = parse_client(node, call.request);
+  if (!parsed) return responder.fail(parsed.error());
+  node::WgClientOptions client = *std::move(parsed);
+  const auto previous = call.request.replace ? node.admin().find_client(client.name) : std::nullopt;
+  if (previous && !previous->is_orphaned && !call.request.via) client.gateway = previous->gateway;
+  const auto choices = merge_choices(call.request, inherited_choices(previous, client.gateway));
+  if (!choices) return responder.fail(choices.error());
+
+  const OnSettings on_settings = [=, this](Settings settings) {
     if (!settings) return responder.fail(settings.error());
-    sign_client(call, *client, *settings, admin::respond_to(responder));
+    settings->notes.clear();
+    if (previous && !previous->profile) {
+      settings->notes.emplace_back(
+          "the client's previous settings were not stored, so repeat the command with any that it "
+          "needs, such as --exit");
+    }
+    const auto profile = apply_choices(call.request, *choices, *settings);
+    if (!profile) return responder.fail(profile.error());
+    sign_client(call, client, *profile, *settings, admin::respond_to(responder));
   };
-  if (client->gateway == node.self().id)
-    return on_settings(gateway_settings(daemon_, call.request));
+  const doc::WgExportRequest request = request_for_gateway(call.request, *choices);
+  if (client.gateway == node.self().id) return on_settings(gateway_settings(daemon_, request));
   const std::uint64_t id = daemon_.next_call_id();
   pending_.emplace(id, on_settings);
-  node.messages().request(io::now(), id, client->gateway.text(), kWgClientChannel,
-                          bytes_of(doc::encode(call.request)), kWgClientCallTimeout);
+  node.messages().request(io::now(), id, client.gateway.text(), kWgClientChannel,
+                          bytes_of(doc::encode(request)), kWgClientCallTimeout);
 }
 
-// Nothing from the gateway's settings is signed, and its key comes from its certificate.
+// The gateway's settings go only into the profile, which grants nothing. Its key comes from its
+// certificate.
 void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& client,
-                              const doc::WgExport& settings, const admin::AdminApi::Done& done) {
+                              const records::WgProfile& profile, const doc::WgExport& settings,
+                              const admin::AdminApi::Done& done) {
   node::Node& node = daemon_.node();
   const bool replaces = call.request.replace;
   const auto sign = [=, this, &node]() -> admin::Response {
@@ -162,6 +210,7 @@ void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOption
                                 : node.admin().add_wg_client(io::now(), client);
     if (!added) return Fail(added.error());
     doc::WgExport out = settings;
+    if (auto note = store_profile(node, *added, profile)) out.notes.push_back(*std::move(note));
     out.name = client.name;
     out.public_key = client.key.base64();
     out.addresses = address_texts(added->addresses);

@@ -24,7 +24,8 @@ class WgClientApi {
   using OnSettings = std::function<void(const Settings&)>;
 
   void sign_client(const ExportCall& call, const node::WgClientOptions& client,
-                   const doc::WgExport& settings, const admin::AdminApi::Done& done);
+                   const records::WgProfile& profile, const doc::WgExport& settings,
+                   const admin::AdminApi::Done& done);
   Settings read_reply(const node::RequestCompleted& completed) const;
   Settings serve(const Id& from, ConstBytes request) const;
 

@@ -4,17 +4,21 @@
 
 namespace ginnel::doc {
 
+// With `replace`, a field that is empty or false keeps the client's previous setting.
 struct WgExportRequest {
   std::string name;
   std::string public_key;          // base64
   std::optional<std::string> via;  // the gateway, if it is another node
-  std::string endpoint;            // "HOST:PORT", or empty to detect it
+  std::string endpoint;            // "HOST:PORT", or "auto" to detect it
   std::vector<std::string> tags;   // "key=value"
   bool exit = false;               // route all of the client's traffic through the tunnel
   bool replace = false;            // the key and gateway of an existing client
   TenureChange tenure;
+  bool no_exit = false;
+  bool no_dns = false;                      // the client keeps its own resolvers
+  std::vector<std::string> fallback_dns{};  // addresses, or the single entry "none"
   GINNEL_FIELDS(name, public_key, via, or_null(endpoint), tags, exit, omit_empty(replace),
-                flatten(tenure))
+                flatten(tenure), omit_empty(no_exit), omit_empty(no_dns), omit_empty(fallback_dns))
 };
 
 struct WgGateway {
@@ -34,9 +38,10 @@ struct WgExport {
   std::vector<std::string> dns;
   std::string warning;
   WgGateway node;
-  std::string config;  // added by the CLI, which has the private key
+  std::string config;                // added by the CLI, which has the private key
+  std::vector<std::string> notes{};  // consequences of the settings that the admin should know
   GINNEL_FIELDS(name, public_key, addresses, mtu, allowed_ips, or_null(dns), or_null(warning), node,
-                omit_empty(config))
+                omit_empty(config), omit_empty(notes))
 };
 
 }  // namespace ginnel::doc
