@@ -105,6 +105,11 @@ constexpr std::array kKeyDescriptions = {
         "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
         "also never send traffic for the overlay or an accepted subnet to a subnet "
         "that DHCP assigned."},
+    KeyDescription{
+        "routes.native_ipv6",
+        "Let IPv6 internet traffic bypass the exit node and the kill switch, for an exit "
+        "node that has only IPv4. Servers then see this host's own IPv6 address. DNS "
+        "still goes through the exit node."},
     KeyDescription{"routes.udp_servers",
                    "UDP ports, such as \"51820\" or \"60000-61000\", whose replies the kill switch "
                    "lets bypass the exit node."},

@@ -89,6 +89,7 @@ Result<void, Error> KillSwitch::block(Purpose purpose, const config::Config& con
   Firewall firewall;
   firewall.scope = {.device = io::InterfaceIndex(1),  // loopback stands in for the tunnel
                     .uses_exit = true,
+                    .native_ipv6 = config.routes.native_ipv6,
                     .local = {config.routes.local.begin(), config.routes.local.end()},
                     .trusted_interfaces = config.tun.trusted_interfaces};
   firewall.host = HostLayout::analyze({network->interfaces, network->addresses, network->routes},

@@ -274,6 +274,7 @@ void RouteManager::update_policy() {
 // available, so that traffic cannot leak.
 TunnelScope RouteManager::tunnel_scope() const {
   TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
+  out.native_ipv6 = engine_.config().routes.native_ipv6;
   // Otherwise a LAN could capture their traffic by blocking the hubs.
   out.subnets = engine_.node().routes().pending_subnets();
   const io::TunSetup setup = tun_.setup_for(engine_.node().self().addresses);
@@ -381,6 +382,11 @@ std::vector<Error> RouteManager::side_effects() const {
     out.push_back({Errc::kUnreachable,
                    "DNS goes through the exit node, which does not know the LAN's names",
                    "to keep using a DNS server, add it to routes.local"});
+    if (firewall_.scope.native_ipv6) {
+      out.push_back({Errc::kUnreachable,
+                     "IPv6 internet traffic bypasses the exit node and the kill switch",
+                     "to stop that: ginnel config set routes.native_ipv6 false"});
+    }
     for (const auto index : firewall_.host.downlinks) {
       const std::string& name = firewall_.host.names.at(index);
       const bool forwards = read_net_sysctl("ipv4/conf/" + name + "/forwarding") == 1;
@@ -446,6 +452,7 @@ std::map<Prefix, Error> RouteManager::broken() const {
   }
   for (const auto& [range, router] : reported_routers_) {
     if (!is_installed(range)) continue;
+    if (range == kAllIpv6 && firewall_.scope.native_ipv6) continue;
     look_up(range,
             is_exit(range) ? firewall_.host.exit_exceptions : firewall_.host.subnet_exceptions);
     if (!engine_.node().health().is_blocked(router, range)) continue;

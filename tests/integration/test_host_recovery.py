@@ -4,7 +4,7 @@ import select
 
 import pytest
 
-from support.host_lab import CAFE, EVERYTHING, HUB, LAPTOP, WEB, Lab, assert_reaches, configure, in_mounts_of
+from support.host_lab import CAFE, EVERYTHING, EXIT_ANSWER, HUB, LAPTOP, WEB, Lab, assert_reaches, configure, in_mounts_of
 from support.polling import wait_for
 from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
 
@@ -161,6 +161,28 @@ def test_local_exceptions_to_an_exit_node(lab):
         change()
         assert lab.leaks(*WEB, *lab.hub.addresses) == WEB[:1]
         assert_resolves(lab, "web.example")
+
+
+def test_native_ipv6_bypasses_the_exit_node_except_for_dns(lab):
+    laptop, nat64 = lab.laptop, "64:ff9b::" + WEB[0]
+    lab.start_hub_resolver()
+    lab.route(EVERYTHING[0])
+    lab.assert_blocked()
+    configure(laptop, "routes.native_ipv6", "true")
+    assert_reaches(laptop.ns, *WEB)
+    assert [observed_source(laptop.ns, lab.web, address) for address in WEB] == [HUB[0], LAPTOP[1]]
+    assert "IPv6 internet traffic bypasses" in str(laptop.json("route", "ls"))
+    for server in (*CAFE, WEB[1]):
+        wait_for(f"the exit node answers for {server}", lambda: query_dns(laptop.ns, server, "secret.example") == EXIT_ANSWER)
+    assert lab.leaks(*WEB, nat64) == WEB[1:]
+
+    laptop.kill()
+    assert lab.leaks(*WEB, nat64) == WEB[1:]
+    for server in CAFE:
+        assert_dns_is_blocked(lab, server)
+    laptop.up()
+    configure(laptop, "routes.native_ipv6", "false")
+    lab.assert_blocked()
 
 
 def test_kill_switch_covers_boot(lab):

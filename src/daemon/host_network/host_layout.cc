@@ -82,7 +82,7 @@ class LayoutBuilder {
     if (route.gateway.is_unspecified() && is_public(range)) out_.public_lans.insert(range);
     const bool is_trusted_route = is_tunnel || !route.dynamic;
     if (!is_trusted_route && !route.gateway.is_unspecified() &&
-        (is_covered(range, scope_.subnets) || (scope_.uses_exit && is_public(range))))
+        (is_covered(range, scope_.subnets) || is_for_exit(range)))
       out_.overridden.emplace(range, links_[route.index].name);
     if (is_trusted_route) {
       if (is_main) static_routes_.emplace(route.index, range);
@@ -122,8 +122,10 @@ class LayoutBuilder {
     const bool is_assigned = !is_trusted(link, subnet);
     if (scope_.uses_exit && is_public(subnet) && (is_assigned || (link.tunnel && own.dynamic))) {
       if (is_assigned) out_.uplinks.insert(own.index);
-      if (subnet != Prefix::host(own.address)) out_.overridden.emplace(subnet, link.name);
-      return;
+      if (is_for_exit(subnet)) {
+        if (subnet != Prefix::host(own.address)) out_.overridden.emplace(subnet, link.name);
+        return;
+      }
     }
     if (!is_assigned || !scope_.pins_overlay) add_overlay_lan(link, own, subnet);
     if (is_trusted(link)) out_.trusted_ranges.insert(subnet);
@@ -133,6 +135,10 @@ class LayoutBuilder {
       add_local(subnet, own.index);
     }
     if (out_.uplinks.contains(own.index)) out_.uplink_subnets.insert(subnet);
+  }
+
+  bool is_for_exit(const Prefix& range) const {
+    return scope_.uses_exit && is_public(range) && (range.address.is_v4() || !scope_.native_ipv6);
   }
 
   bool is_trusted(const io::Interface& link) const {

@@ -32,6 +32,7 @@ struct TunnelScope {
   Ranges overlay{};
   Ranges subnets{};
   bool uses_exit = false;
+  bool native_ipv6 = false;   // public IPv6 addresses bypass the exit node, except for DNS
   Ranges advertised{};        // subnets behind this node, which stay outside
   Ranges pinned{};            // accepted ranges that no subnet from DHCP or SLAAC may override
   bool pins_overlay = false;  // nor may it override the unused part of the overlay

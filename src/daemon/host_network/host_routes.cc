@@ -50,7 +50,8 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
   add(table_, scope.subnets, io::RouteType::kUnicast);
   add(table_, host.subnet_exceptions, io::RouteType::kThrow);
   if (!scope.uses_exit) return;
-  add(table_ + 1, {kAllIpv4, kAllIpv6}, io::RouteType::kUnicast);
+  add(table_ + 1, {kAllIpv4}, io::RouteType::kUnicast);
+  if (!scope.native_ipv6) add(table_ + 1, {kAllIpv6}, io::RouteType::kUnicast);
   add(table_ + 1, host.exit_exceptions, io::RouteType::kThrow);
   // This would not stop IPv6, which retries a failed lookup with a source address (step 2).
   if (options.kill_switch) add(table_ + 1, {kAllIpv4}, io::RouteType::kUnreachable);

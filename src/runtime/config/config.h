@@ -93,6 +93,7 @@ struct Config {
     std::vector<AcceptRule> accept;
     std::vector<RouteScope> refuse;
     bool kill_switch = false;
+    bool native_ipv6 = false;
     std::vector<std::pair<std::uint16_t, std::uint16_t>> udp_servers;  // first and last port
     std::vector<Prefix> local;
   } routes;

@@ -348,6 +348,8 @@ constexpr std::array kKeys = {
     Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
     Key{"routes.kill_switch", KeyType::kBoolean, "false",
         [](Config& c, const Value& v) { return assign_boolean(c.routes.kill_switch, v); }},
+    Key{"routes.native_ipv6", KeyType::kBoolean, "false",
+        [](Config& c, const Value& v) { return assign_boolean(c.routes.native_ipv6, v); }},
     Key{"routes.udp_servers", KeyType::kStringList, "[]", set_udp_servers},
     Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
     Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
