@@ -78,6 +78,16 @@ bool AcceptRule::applies_to(const Prefix& advertised) const {
   return RouteScope{range}.contains(advertised) && std::ranges::none_of(refused, refuses);
 }
 
+std::vector<AcceptRule> without_advertised(std::vector<AcceptRule> rules,
+                                           const std::vector<Prefix>& advertised) {
+  for (const Prefix& own : advertised) {
+    std::erase_if(rules, [&](const AcceptRule& rule) {
+      return rule.range && RouteScope{own}.contains(*rule.range);
+    });
+  }
+  return rules;
+}
+
 std::vector<AcceptRule> merge_accept_rules(const std::vector<AcceptRule>& local,
                                            const std::vector<AcceptRule>& assigned,
                                            const std::vector<RouteScope>& refused) {

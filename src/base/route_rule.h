@@ -66,6 +66,11 @@ struct AcceptRule {
   friend bool operator==(const AcceptRule&, const AcceptRule&) = default;
 };
 
+// Removes the rules for the ranges that a router serves itself. An exit node cannot use another
+// one, for either family.
+std::vector<AcceptRule> without_advertised(std::vector<AcceptRule> rules,
+                                           const std::vector<Prefix>& advertised);
+
 // Adds the rules that the policy has `assigned` to the `local` ones. A local rule overrides those
 // within its range. Wider ones stay, since the most specific rule decides on each route. `refused`
 // restricts only the assigned rules.

@@ -30,11 +30,9 @@ bool knows_assigned_routes(const node::Node& node) {
 
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
                                      const std::vector<AcceptRule>& assigned) {
-  std::vector<RouteScope> refused = routes.refuse;
-  // An exit node cannot use another one.
-  if (std::ranges::any_of(routes.advertise, is_exit, &AdvertisedRoute::range))
-    refused.push_back({kAllIpv4});
-  return merge_accept_rules(routes.accept, assigned, refused);
+  std::vector<Prefix> advertised;
+  for (const AdvertisedRoute& own : routes.advertise) advertised.push_back(own.range);
+  return merge_accept_rules(routes.accept, without_advertised(assigned, advertised), routes.refuse);
 }
 
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {

@@ -4,7 +4,7 @@
 
 namespace ginnel::daemon {
 
-// The rules of `routes`, and those of the policy that they neither override nor refuse.
+// The rules of `routes`, and those of the policy that it does not override, refuse or advertise.
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
                                      const std::vector<AcceptRule>& assigned);
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine);

@@ -184,8 +184,12 @@ Selectors NetworkPolicy::selectors() const {
 std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
   std::vector<AcceptRule> out;
   for (const RouteAssignment& route : routes) {
-    const Selectors routers = expand(route.via);
-    if (!any_matches(expand(route.nodes), node) || any_matches(routers, node)) continue;
+    if (!any_matches(expand(route.nodes), node)) continue;
+    Selectors routers = expand(route.via);
+    // A name or an Id selects no other router. As an exit rule, it would only cut the node off.
+    std::erase_if(routers, [&](const PrincipalSelector& router) {
+      return router.kind != SelectorKind::kTag && router.matches(node);
+    });
     for (const Prefix& range : route.ranges) {
       for (const PrincipalSelector& router : routers) {
         const AcceptRule rule{.range = range, .via = router.text};

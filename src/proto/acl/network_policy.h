@@ -81,7 +81,8 @@ struct NetworkPolicy {
   Rules expanded_rules() const;
   // All selectors in rules, groups and routes.
   Selectors selectors() const;
-  // The routes that `node` is to use. A router gets none of those that it is to serve.
+  // The routes that a node or a WireGuard client is to use. A router gets those of the other
+  // routers, and must itself leave out what it advertises; see without_advertised().
   std::vector<AcceptRule> routes_for(const Principal& node) const;
   // The names with which a member gains access, traffic or a DNS alias. Only an admin can assign
   // them, because a token's holder can choose any name, and a hub can grant it.
