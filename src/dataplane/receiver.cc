@@ -197,6 +197,8 @@ void Receiver::handle_ip(const RxContext& rx, const Origin& origin, Bytes plaint
   if (!origin.ip_allowed) return punt_to_control(rx, origin, plaintext, out);
   const auto ip = IpPacket::parse(plaintext);
   if (!ip) return count_peer_drop(origin, ip.error());
+  if (rx.table.may_use_client_route(ip->source, ip->destination))
+    return punt_to_control(rx, origin, plaintext, out);
   const Destination* const sender = rx.table.route(ip->source);
   if (sender == nullptr || !sender->allows_source_from(origin.peer))
     return count_peer_drop(origin, Drop::kWrongSource);

@@ -34,13 +34,21 @@ ForwardingTable::ForwardingTable(std::span<const Prefix> ranges,
 }
 
 void ForwardingTable::set_ranges(std::span<const Prefix> ranges) {
-  std::vector<Prefix> prefixes;
+  std::vector<Prefix> subnets;
+  std::ranges::remove_copy_if(ranges, std::back_inserter(subnets), &Prefix::is_host);
+  ranges_ = Ranges::make(std::move(subnets));
+}
+
+void ForwardingTable::set_client_scope(std::span<const Prefix> ranges) {
+  client_scope_ = ranges.empty() ? nullptr : Ranges::make({ranges.begin(), ranges.end()});
+}
+
+std::shared_ptr<const ForwardingTable::Ranges> ForwardingTable::Ranges::make(
+    std::vector<Prefix> prefixes) {
   std::vector<RangeMap<std::uint32_t>::Entry> v4;
   std::vector<RangeMap<Key6>::Entry> v6;
-  for (const Prefix& prefix : ranges) {
-    if (prefix.is_host()) continue;
-    const auto index = static_cast<std::uint32_t>(prefixes.size());
-    prefixes.push_back(prefix);
+  for (std::uint32_t index = 0; index < prefixes.size(); ++index) {
+    const Prefix& prefix = prefixes[index];
     if (prefix.address.is_v4() && prefix.length >= kV4PrefixBits) {
       const std::uint32_t first = prefix.address.v4_value();
       const int host_bits = 128 - prefix.length;
@@ -53,7 +61,7 @@ void ForwardingTable::set_ranges(std::span<const Prefix> ranges) {
       v6.push_back({first, last, index});
     }
   }
-  ranges_ = std::make_shared<const Ranges>(Ranges{
+  return std::make_shared<const Ranges>(Ranges{
       std::move(prefixes), RangeMap<std::uint32_t>(std::move(v4)), RangeMap<Key6>(std::move(v6))});
 }
 
@@ -83,12 +91,18 @@ std::size_t ForwardingTable::PrefixHash::operator()(const Prefix& prefix) const 
   return out;
 }
 
-const Prefix* ForwardingTable::find_range(const Address& address) const {
-  if (!ranges_) return nullptr;
+const Prefix* ForwardingTable::Ranges::find(const Address& address) const {
   const std::uint32_t index =
-      address.is_v4() ? ranges_->v4.find(address.v4_value()) : ranges_->v6.find(key6(address));
-  if (index == RangeMap<std::uint32_t>::kNoMatch) return nullptr;
-  return &ranges_->prefixes[index];
+      address.is_v4() ? v4.find(address.v4_value()) : v6.find(key6(address));
+  return index == RangeMap<std::uint32_t>::kNoMatch ? nullptr : &prefixes[index];
+}
+
+bool ForwardingTable::is_client_route(const Address& client, const Address& remote) const {
+  const Destination* const end = route(client);
+  if (end == nullptr || !end->is_wg_client || !client_scope_->find(remote)) return false;
+  // An exit node's range also contains this node's own addresses, which stay on the fast path.
+  const std::optional<Destination>* const host = routes_.find(Prefix::host(remote));
+  return host == nullptr || host->has_value();
 }
 
 bool ForwardingTable::needs_lookup(const Address& address) const {
@@ -99,7 +113,8 @@ bool ForwardingTable::needs_lookup(const Address& address) const {
 
 const Destination* ForwardingTable::route(const Address& address) const {
   const std::optional<Destination>* found = routes_.find(Prefix::host(address));
-  if (const Prefix* range = found ? nullptr : find_range(address)) found = routes_.find(*range);
+  if (const Prefix* range = found || !ranges_ ? nullptr : ranges_->find(address))
+    found = routes_.find(*range);
   return found && *found ? &**found : nullptr;
 }
 
@@ -108,7 +123,10 @@ bool operator==(const ForwardingTable& a, const ForwardingTable& b) {
     return std::tie(x.routes_, x.origins_, x.sources_, x.relay_registrations_, x.gate_,
                     x.lookup_ranges_);
   };
-  return fields(a) == fields(b);
+  const auto client_scope = [](const ForwardingTable& x) {
+    return x.client_scope_ ? x.client_scope_->prefixes : std::vector<Prefix>();
+  };
+  return fields(a) == fields(b) && client_scope(a) == client_scope(b);
 }
 
 }  // namespace ginnel::dataplane

@@ -96,6 +96,8 @@ class ForwardingTable {
   void set_gate(std::shared_ptr<const AclGate> gate) { gate_ = std::move(gate); }
   // The overlay's ranges, if the table may lack some of their nodes.
   void set_lookup_ranges(std::vector<Prefix> ranges) { lookup_ranges_ = std::move(ranges); }
+  // The ranges in which some WireGuard client has routes of its own, which this table lacks.
+  void set_client_scope(std::span<const Prefix> ranges);
 
   // Whether the address may belong to a node that the control thread has yet to look up. route()
   // must then not be used, since it could choose an exit node.
@@ -113,6 +115,12 @@ class ForwardingTable {
     const Destination* const to = has_wg_clients_ ? route(destination) : nullptr;
     return to != nullptr && (from.is_wg_client || to->is_wg_client);
   }
+  // Returns true if only the control thread can tell the route between the two addresses, because
+  // it may be a WireGuard client's own.
+  bool may_use_client_route(const Address& source, const Address& destination) const {
+    return client_scope_ &&
+           (is_client_route(source, destination) || is_client_route(destination, source));
+  }
   std::span<const RelayRegistration> relay_registrations() const { return relay_registrations_; }
 
   // Whether all lookups have the same results.
@@ -127,11 +135,14 @@ class ForwardingTable {
     std::vector<Prefix> prefixes;
     RangeMap<std::uint32_t> v4;
     RangeMap<Key6> v6;
+
+    static std::shared_ptr<const Ranges> make(std::vector<Prefix> prefixes);
+    const Prefix* find(const Address& address) const;
   };
 
-  const Prefix* find_range(const Address& address) const;
+  bool is_client_route(const Address& client, const Address& remote) const;
 
-  std::shared_ptr<const Ranges> ranges_;  // shared by the copies
+  std::shared_ptr<const Ranges> ranges_, client_scope_;  // shared by the copies; null if not set
   PersistentMap<Prefix, std::optional<Destination>, PrefixHash> routes_;
   PersistentMap<wireguard::ReceiverIndex, Origin> origins_;
   PersistentMap<Endpoint, Address> sources_;  // empty with one local address

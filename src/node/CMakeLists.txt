@@ -23,7 +23,8 @@ ginnel_module(node_admin COLD
 # Decides where packets go and which are allowed.
 ginnel_module(node_routing
   SOURCES acl/acl_enforcer.cc acl/network_rules.cc forwarding/connector.cc
-    forwarding/forwarding_table.cc routes/route_manager.cc routes/route_policy.cc
+    forwarding/forwarding_table.cc routes/client_routes.cc routes/route_manager.cc
+    routes/route_policy.cc
     routes/route_table.cc routes/router_monitor.cc status/link_map.cc status/sighting_service.cc
     status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
     tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc

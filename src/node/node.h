@@ -289,7 +289,10 @@ class Node final : ChangeObserver,
                      const dataplane::IpPacket& header);
   void release_packets(Instant now);
   void route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
-  void send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
+  // `client` selects the routes of a WireGuard client. It must be a validated source address, since
+  // a local program could put any address into its packets.
+  void send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
+                   const Address& client = {});
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);

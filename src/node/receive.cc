@@ -462,19 +462,20 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
 
 void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait may_wait) {
   const auto header = dataplane::IpPacket::parse(packet);
-  if (!header || !table_builder_.is_allowed_source(session, header->source)) {
+  if (!header || !table_builder_.is_allowed_source(session, header->source, header->destination)) {
     ++state_.sessions.losses_of(session).ip_packets;
     return state_.out.count_drop(header ? DropReason::kWrongSource : DropReason::kNotIp);
   }
   if (may_wait == MayWait::kYes && session.has_mesh_access() &&
       lookups_.hold(now, header->destination, packet, session.handle))
     return;
-  if (!access_.allow_inbound(now, session, packet, *header))
+  const bool is_transit = table_builder_.should_forward(session, *header);
+  const acl::Direction direction = is_transit ? acl::Direction::kTransit : acl::Direction::kIn;
+  if (!access_.allow_inbound(now, session, direction, packet, *header))
     return state_.out.count_drop(DropReason::kAclDenied);
   if (!PathManager::is_quiet(now, session)) state_.idle.record_use(now);
   session.data_at = now;
-  if (table_builder_.should_forward(session, header->destination))
-    return handle_tun_packet(now, packet);
+  if (is_transit) return send_packet(now, packet, *header, header->source);
   if (!state_.config.has_ip_stack)
     return refuse_packet(now, session, packet.first(header->size), *header);
   state_.out.emit(TunPacket{to_vector(packet.first(header->size))});
@@ -641,7 +642,8 @@ void Node::route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPa
   send_packet(now, packet, header);
 }
 
-void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header) {
+void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
+                       const Address& client) {
   Session* session = nullptr;
   if (const Peer* peer = state_.directory.find_address(header.destination)) {
     session = state_.sessions.find(peer->record.id);
@@ -651,7 +653,7 @@ void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket
     } else {
       session = session_manager_.ensure_session(now, peer->record.id);
     }
-  } else if (const auto router = routes_.next_hop(now, header.destination)) {
+  } else if (const auto router = routes_.next_hop(now, header.destination, client)) {
     session = session_manager_.ensure_session(now, *router);
   } else {
     session = wg_clients_.find_by_address(header.destination);

@@ -2,8 +2,10 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/peer_spec.h"
 #include "base/printable.h"
 #include "node/common/reserved_channels.h"
+#include "node/wg_clients/client_principal.h"
 #include "proto/records/registry.h"
 #include "proto/wire/signing.h"
 
@@ -58,13 +60,8 @@ std::vector<acl::Principal> AclEnforcer::principals() const {
       out.push_back(configured_client_principal(*session->wg_client));
   }
   for (const auto& [name, client] : names_->clients().all()) {
-    const auto holder = names_->holder_of(name);
-    out.push_back({.name = name,
-                   .tags = client.tags,
-                   .addresses = client.addresses,
-                   .uses_our_dns = client.gateway == self_.id,
-                   .holds_name = holder && holder->addresses == client.addresses,
-                   .owner = client.tenure.owner.name});
+    out.push_back(client_principal(client, *names_));
+    out.back().uses_our_dns = client.gateway == self_.id;
   }
   return out;
 }
@@ -72,11 +69,12 @@ std::vector<acl::Principal> AclEnforcer::principals() const {
 Result<acl::Principal, Error> AclEnforcer::find_principal(std::string_view text) const {
   if (const auto id = names_->resolve(text)) return principal_of(*id);
   const auto address = Address::parse(text);
+  const std::string name = PeerSpec::parse(text, config_.network_name).name;
   // A node that only claims the name comes last. It is found so that its denials can be explained.
   std::vector<acl::Principal> all = principals();
   std::ranges::stable_sort(all, std::greater(), &acl::Principal::holds_name);
   for (const acl::Principal& principal : all) {
-    if (address ? std::ranges::count(principal.addresses, *address) > 0 : principal.name == text)
+    if (address ? std::ranges::count(principal.addresses, *address) > 0 : principal.name == name)
       return principal;
   }
   if (address) return tables_.host_ranges().principal_at(*address);
@@ -136,12 +134,12 @@ void AclEnforcer::rebuild_policy() const {
   policy_changed_ = true;
 }
 
-bool AclEnforcer::allow_inbound(Instant now, Session& from, ConstBytes packet,
-                                const dataplane::IpPacket& ip) {
+bool AclEnforcer::allow_inbound(Instant now, Session& from, acl::Direction direction,
+                                ConstBytes packet, const dataplane::IpPacket& ip) {
   if (!access_policy()) return true;
-  const auto verdict =
-      access_policy_->filter.evaluate(now, acl::Direction::kIn, packet.first(ip.size));
-  if (verdict.icmp_error_target && !tables_.is_allowed_source(from, *verdict.icmp_error_target))
+  const auto verdict = access_policy_->filter.evaluate(now, direction, packet.first(ip.size));
+  if (verdict.icmp_error_target &&
+      !tables_.is_allowed_source(from, *verdict.icmp_error_target, ip.destination))
     return false;
   if (!verdict.denied_flow) return verdict.allowed;
   const ConstBytes icmp_error = deny(now, acl::Direction::kIn, *verdict.denied_flow, packet, ip);

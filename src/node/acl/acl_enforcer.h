@@ -12,15 +12,15 @@ namespace ginnel::node {
 class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
  public:
   AclEnforcer(const NodeContext& context, const LocalIdentity& own, const TrustStore& trust,
-              const RecordService& records, const ForwardingTableBuilder& tables,
-              dataplane::IcmpErrorGenerator& icmp)
+              const RecordService& records, RouteManager& routes,
+              const ForwardingTableBuilder& tables, dataplane::IcmpErrorGenerator& icmp)
       : Component(context),
         names_(context.services.names),
         own_(own),
         trust_(trust),
         tables_(tables),
         icmp_(icmp),
-        network_(context, trust.authority(), records) {}
+        network_(context, trust.authority(), records, routes) {}
 
   // --- Application API
 
@@ -44,7 +44,9 @@ class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
   // Returns the data plane's packet filter, or null if there are no rules.
   const std::shared_ptr<const dataplane::AclGate>& access_policy() const;
   // Filters on the control thread, after source validation. A denied packet elicits an ICMP error.
-  bool allow_inbound(Instant now, Session& from, ConstBytes packet, const dataplane::IpPacket& ip);
+  // `direction` is kIn or kTransit.
+  bool allow_inbound(Instant now, Session& from, acl::Direction direction, ConstBytes packet,
+                     const dataplane::IpPacket& ip);
   bool allow_outbound(Instant now, ConstBytes packet, const dataplane::IpPacket& ip);
   // Returns an error if the stream is denied. Either `from` or `to` is the local node.
   std::optional<Error> check_stream(const Id& from, const Id& to,

@@ -86,6 +86,7 @@ void NetworkRules::refresh(Instant now) {
   const acl::Principal self_before = std::exchange(own_principal_, principal_of(self_));
   directory_service_->set_reachable(now, reachable_keys(active_, own_principal_));
   assigned_routes_ = policy_.routes_for(own_principal_);
+  routes_.handle_network_policy(now, policy_);
   if (in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))
     emit(PolicyChanged{});

@@ -1,18 +1,20 @@
 // The network policy that is in effect on this node, as a view of the record set.
 #pragma once
 #include "node/replication/record_service.h"
+#include "node/routes/route_manager.h"
 
 namespace ginnel::node {
 
 class NetworkRules : Component {
  public:
   NetworkRules(const NodeContext& context, const records::Authority& authority,
-               const RecordService& records)
+               const RecordService& records, RouteManager& routes)
       : Component(context),
         names_(context.services.names),
         directory_service_(context.services.directory),
         authority_(authority),
-        records_(records) {}
+        records_(records),
+        routes_(routes) {}
 
   // As it was written. Empty if there is none, and while denies_all().
   const records::Policy& policy() const { return policy_; }
@@ -43,6 +45,7 @@ class NetworkRules : Component {
   Service<DirectoryService> directory_service_;
   const records::Authority& authority_;
   const RecordService& records_;
+  RouteManager& routes_;
   records::RecordPtr latest_;
   records::RecordPtr in_effect_;
   records::Policy policy_;

@@ -4,12 +4,12 @@
 
 namespace ginnel::node {
 
-bool ForwardingTableBuilder::is_allowed_source(const Session& session,
-                                               const Address& source) const {
+bool ForwardingTableBuilder::is_allowed_source(const Session& session, const Address& source,
+                                               const Address& destination) const {
   if (std::ranges::count(self_.addresses, source) > 0) return false;
   if (const Peer* peer = directory_.find_address(source)) return session.id == peer->record.id;
   if (const Session* client = wg_clients_.find_by_address(source)) return client == &session;
-  return session.id && routes_.is_allowed_source(*session.id, source);
+  return session.id && routes_.is_allowed_source(*session.id, source, destination);
 }
 
 // Includes the overlay prefix because the host also accepts its broadcast address.
@@ -38,14 +38,16 @@ bool ForwardingTableBuilder::has_route(const Address& destination) const {
   return wg_clients_.find_by_address(destination) || routes_.has_route(destination);
 }
 
-bool ForwardingTableBuilder::should_forward(const Session& from, const Address& destination) const {
+bool ForwardingTableBuilder::should_forward(const Session& from,
+                                            const dataplane::IpPacket& packet) const {
+  const Address& destination = packet.destination;
   if (sessions_.wg_clients().empty() || std::ranges::count(self_.addresses, destination) > 0)
     return false;
   if (from.wg_client && !from.has_mesh_access()) return false;
   if (directory_.find_address(destination)) return from.has_mesh_access();
   if (const Session* client = wg_clients_.find_by_address(destination))
     return client->has_mesh_access();
-  return from.has_mesh_access() && routes_.has_route(destination);
+  return from.has_mesh_access() && routes_.find_route(destination, packet.source);
 }
 
 bool ForwardingTableBuilder::is_reachable(const Peer& peer, const Session* session) const {
@@ -152,6 +154,7 @@ void ForwardingTableBuilder::rebuild() {
   }
   const std::vector<Prefix> ranges = all_ranges();
   table_ = dataplane::ForwardingTable(ranges, std::move(relays));
+  table_.set_client_scope(routes_.client_scope());
 
   std::set<Prefix> prefixes(ranges.begin(), ranges.end());
   for (const Address& own : self_.addresses) prefixes.insert(Prefix::host(own));

@@ -2,6 +2,7 @@
 // each receiver index. Each entry is a function of the node's state, and is recomputed when a
 // component reports a change to one of its inputs (Outputs::forwarding_changed()).
 #pragma once
+#include "dataplane/ip_packet.h"
 #include "dataplane/table.h"
 #include "node/endpoints/source_selector.h"
 #include "node/forwarding/connector.h"
@@ -32,11 +33,13 @@ class ForwardingTableBuilder : Component {
   // Call after a session was active. Its RTT has too many sources for each to report a change.
   void review(const Session& session);
   // Source address validation, with the table's precedence: local addresses are never allowed, then
-  // certified addresses, then the longest WireGuard client prefix, then subnet routes.
-  bool is_allowed_source(const Session& session, const Address& source) const;
+  // certified addresses, then the longest WireGuard client prefix, then subnet routes. Those depend
+  // on `destination` if it is a WireGuard client of this node.
+  bool is_allowed_source(const Session& session, const Address& source,
+                         const Address& destination) const;
   // Returns true for transit packets, i.e. those from or to a local WireGuard client with mesh
   // access.
-  bool should_forward(const Session& from, const Address& destination) const;
+  bool should_forward(const Session& from, const dataplane::IpPacket& packet) const;
   // Whether the table, once it is up to date, has a route to another node's address.
   bool has_route(const Address& destination) const;
   // Omits the accepted subnets that are private, since they cannot be taken for the internet.

@@ -1,5 +1,7 @@
 #include "node/routes/route_manager.h"
 
+#include "node/wg_clients/client_principal.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -51,10 +53,15 @@ std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const
 
 bool RouteManager::selects(const AcceptRule& rule, const Id& node) const {
   const Peer* peer = directory_.find(node);
-  if (!peer) return false;
-  if (const auto id = Id::parse(rule.via)) return peer->record.has_id(*id);
-  if (const auto holder = names_->holder_of(rule.via)) return holder->id == node;
-  return has_tag(peer->record.tags, rule.via);
+  return peer && selects(rule, peer->record);
+}
+
+bool RouteManager::selects(const AcceptRule& rule, const PeerRecord& router) const {
+  if (const auto id = Id::parse(rule.via)) return router.has_id(*id);
+  if (const auto holder = names_->holder_of(rule.via)) return holder->id == router.id;
+  // A prediction can concern a router that this node has never met, and so has not pinned.
+  if (!trust_.pins().contains(router.id) && router.name == rule.via) return router.is_name_approved;
+  return has_tag(router.tags, rule.via);
 }
 
 bool RouteManager::is_reported_online(const WgClientList::Client& client) const {
@@ -65,16 +72,103 @@ bool RouteManager::is_reported_online(const WgClientList::Client& client) const 
 
 // --- Lookup
 
-std::optional<Id> RouteManager::next_hop(Instant now, const Address& destination) {
-  const Routers* routers = table_.find(destination);
-  if (!routers) return std::nullopt;
-  if (routers->all.size() > 1) monitor_.record_use(now, routers->current);
-  return routers->current;
+const ClientRoutes* RouteManager::routes_of(const Address& client) const {
+  const auto found = client_index_.find(client);
+  return found == client_index_.end() ? nullptr : &client_routes_[found->second];
 }
 
-bool RouteManager::is_allowed_source(const Id& node, const Address& source) const {
-  const Routers* routers = table_.find(source);
-  return routers && std::ranges::count(routers->all, node) > 0;
+const RouteTable::Route* RouteManager::find_route(const Address& remote,
+                                                  const Address& client) const {
+  const ClientRoutes* own = routes_of(client);
+  return own ? own->find(table_, remote) : table_.find(remote);
+}
+
+std::optional<Id> RouteManager::next_hop(Instant now, const Address& destination,
+                                         const Address& client) {
+  const RouteTable::Route* route = find_route(destination, client);
+  if (!route || route->second.all.empty()) return std::nullopt;
+  const Routers& routers = route->second;
+  if (routers.all.size() > 1) monitor_.record_use(now, routers.current);
+  return routers.current;
+}
+
+bool RouteManager::is_allowed_source(const Id& node, const Address& source,
+                                     const Address& client) const {
+  const RouteTable::Route* route = find_route(source, client);
+  return route && std::ranges::count(route->second.all, node) > 0;
+}
+
+std::vector<Prefix> RouteManager::client_scope() const {
+  std::set<Prefix> out;
+  for (const ClientRoutes& routes : client_routes_) {
+    for (const Prefix& range : routes.scope()) out.insert(range);
+  }
+  return {out.begin(), out.end()};
+}
+
+// --- Prediction
+
+std::vector<Prefix> RouteManager::advertised_by(const Id& node) const {
+  if (node == self_.id) return policy_.advertised;
+  const auto found = advertisements_.find(node);
+  return found == advertisements_.end() ? std::vector<Prefix>()
+                                        : advertisement_in(found->second).routes;
+}
+
+std::vector<Id> RouteManager::advertisers_of(const Address& address) const {
+  const auto has_address = [&](const Prefix& range) {
+    return !is_exit(range) && covers(range, Prefix::host(address));
+  };
+  std::vector<Id> out;
+  for (const auto& [id, record] : advertisements_) {
+    if (std::ranges::any_of(advertisement_in(record).routes, has_address)) out.push_back(id);
+  }
+  return out;
+}
+
+// In a large network, most routers are known only by the certificate in their advertisement.
+std::optional<PeerRecord> RouteManager::describe_router(const Id& id) const {
+  if (id == self_.id) return self_;
+  if (const Peer* peer = directory_.find(id)) return peer->record;
+  const auto found = advertisements_.find(id);
+  if (found == advertisements_.end()) return std::nullopt;
+  return trust_.describe(
+      *records::parse_certificate(found->second->as<records::Routes>().certificate));
+}
+
+void RouteManager::predict_entries(const RoutePolicy& policy, const Id& owner,
+                                   RouteTable& table) const {
+  for (const auto& [id, record] : advertisements_) {
+    const auto is_wanted = [&](const Prefix& range) {
+      return std::ranges::any_of(policy.accept,
+                                 [&](const AcceptRule& rule) { return rule.applies_to(range); });
+    };
+    if (id != owner && std::ranges::any_of(advertisement_in(record).routes, is_wanted))
+      table.set_entries(id, evaluate_routes(policy, *describe_router(id)));
+  }
+  table.commit([](const Id&) { return true; });
+}
+
+RouteTable RouteManager::predict_routes(const Id& node,
+                                        const std::vector<AcceptRule>& assigned) const {
+  if (node == self_.id) return table_;
+  RoutePolicy policy{.advertised = advertised_by(node)};
+  policy.accept = without_advertised(assigned, policy.advertised);
+  std::set<Prefix> local(policy.advertised.begin(), policy.advertised.end());
+  for (const Prefix& range : local_endpoints_.overlay()) local.insert(range);
+  for (const Prefix& range : local) policy.local.push_back({range, ""});
+  RouteTable out;
+  out.set_local_ranges(std::move(local));
+  predict_entries(policy, node, out);
+  return out;
+}
+
+ClientRoutes RouteManager::predict_client_routes(const Id& gateway,
+                                                 std::vector<AcceptRule> assigned) const {
+  ClientRoutes out;
+  out.configure(client_settings(gateway, std::move(assigned)));
+  predict_entries(out.settings().policy, gateway, out.table());
+  return out;
 }
 
 // --- Node events
@@ -85,6 +179,15 @@ void RouteManager::schedule_reconcile(Instant now) {
     return;
   next_reconcile_ =
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
+}
+
+void RouteManager::handle_network_policy(Instant now, const acl::NetworkPolicy& policy) {
+  acl::NetworkPolicy next{.routes = policy.routes};
+  if (!policy.routes.empty()) next.groups = policy.groups;
+  if (next == assignments_) return;
+  assignments_ = std::move(next);
+  grouped_clients_.reset();
+  schedule_reconcile(now);
 }
 
 void RouteManager::handle_allowlist_changed(Instant now) {
@@ -121,7 +224,6 @@ void RouteManager::load_advertisement(const Id& id) {
   if (matters(record)) stale_.insert(id);
 }
 
-// The watches follow from the rules and the admins' records, so no member can add itself to them.
 void RouteManager::load_all_advertisements(Instant now) {
   mark_all_stale();
   advertisements_.clear();
@@ -131,8 +233,23 @@ void RouteManager::load_all_advertisements(Instant now) {
     if (entry.audience != records::Audience::kNobody)
       load_advertisement(entry.author->provenance.id);
   }
+  watch_routers(now);
+}
+
+// Those of this node and of its clients.
+std::vector<const AcceptRule*> RouteManager::all_rules() const {
+  std::vector<const AcceptRule*> out;
+  for (const AcceptRule& rule : policy_.accept) out.push_back(&rule);
+  for (const ClientRoutes& routes : client_routes_) {
+    for (const AcceptRule& rule : routes.settings().policy.accept) out.push_back(&rule);
+  }
+  return out;
+}
+
+// The watches follow from the rules and the admins' records, so no member can add itself to them.
+void RouteManager::watch_routers(Instant now) {
   std::set<directory::Key> keys;
-  for (const AcceptRule& rule : policy_.accept) keys.insert(router_key(rule));
+  for (const AcceptRule* rule : all_rules()) keys.insert(router_key(*rule));
   for (const WgClientList::Client& client : wg_clients_.recorded())
     keys.insert(directory::id_key(client.gateway));
   directory_service_->set_routers(now, std::move(keys));
@@ -151,9 +268,9 @@ void RouteManager::mark_changed_peers_stale() {
 // A router can gain or lose a name without any change to its own entry, as when a WireGuard client
 // takes the name, or the policy starts to require an approval for it.
 void RouteManager::mark_name_holders_stale() {
-  for (const AcceptRule& rule : policy_.accept) {
-    const Id holder = names_->holder_of(rule.via).value_or(NameHolder()).id;
-    const Id before = std::exchange(holders_[rule.via], holder);
+  for (const AcceptRule* rule : all_rules()) {
+    const Id holder = names_->holder_of(rule->via).value_or(NameHolder()).id;
+    const Id before = std::exchange(holders_[rule->via], holder);
     if (before != holder) stale_.insert({before, holder});
   }
 }
@@ -195,6 +312,7 @@ void RouteManager::reconcile(Instant now) {
   next_reconcile_.reset();
   if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
   update_local_state();
+  update_clients(now);
   mark_changed_peers_stale();
   mark_name_holders_stale();
   for (const Id& id : std::exchange(stale_, {})) update_router(id);
@@ -229,28 +347,92 @@ void RouteManager::update_local_state() {
   table_.set_gateways(std::move(gateways));
 }
 
+void RouteManager::update_clients(Instant now) {
+  std::vector<acl::Principal> served;
+  for (const auto& [name, client] : wg_clients_.clients().all()) {
+    if (!assignments_.routes.empty() && wg_clients_.tunnel_of(client))
+      served.push_back(client_principal(client, *names_));
+  }
+  bool has_changed = false;
+  if (served != grouped_clients_) {
+    has_changed = !client_routes_.empty();
+    grouped_clients_ = std::move(served);
+    group_clients();
+    has_changed |= !client_routes_.empty();
+  }
+  for (ClientRoutes& routes : client_routes_)
+    has_changed |= routes.configure(client_settings(self_.id, routes.settings().policy.accept));
+  if (!has_changed) return;
+  holders_.clear();
+  mark_all_stale();
+  watch_routers(now);
+  out_.paths_changed();
+}
+
+// A table whose rules are still in use is kept, so that its clients stay with their routers.
+void RouteManager::group_clients() {
+  std::vector<ClientRoutes> before = std::exchange(client_routes_, {});
+  client_index_.clear();
+  for (const acl::Principal& client : *grouped_clients_) {
+    const std::vector<AcceptRule> rules = assignments_.routes_for(client);
+    if (rules.empty()) continue;
+    const auto has_rules = [&](const ClientRoutes& routes) {
+      return routes.settings().policy.accept == rules;
+    };
+    const auto index = static_cast<std::size_t>(std::ranges::find_if(client_routes_, has_rules) -
+                                                client_routes_.begin());
+    if (index == client_routes_.size()) {
+      const auto kept = std::ranges::find_if(before, has_rules);
+      client_routes_.push_back(kept == before.end() ? ClientRoutes() : std::exchange(*kept, {}));
+      client_routes_.back().configure(client_settings(self_.id, rules));
+    }
+    for (const Address& address : client.addresses) client_index_[address] = index;
+  }
+}
+
+ClientRoutes::Settings RouteManager::client_settings(const Id& gateway,
+                                                     std::vector<AcceptRule> assigned) const {
+  ClientRoutes::Settings out;
+  out.policy = {.advertised = advertised_by(gateway), .accept = std::move(assigned)};
+  for (const Prefix& range : local_endpoints_.overlay())
+    out.policy.local.push_back({range, "for the overlay"});
+  if (out.policy.advertised.empty()) return out;
+  for (const RouteEntry& entry : evaluate_routes(out.policy, *describe_router(gateway))) {
+    if (entry.is_accepted) out.via_gateway.push_back(entry.range);
+  }
+  return out;
+}
+
 void RouteManager::update_router(const Id& id) {
-  std::vector<RouteEntry> entries;
+  const PeerRecord* router = nullptr;
   std::vector<Prefix> pending;
   const auto found = advertisements_.find(id);
   if (found != advertisements_.end() && id != self_.id) {
     if (!admission_->verify(id) || !directory_.find(id)) {
       pending = expected_subnets(id, found->second);
     } else if (admission_->is_allowed(id)) {
-      entries = evaluate_routes(id, found->second);
+      router = &directory_.find(id)->record;
     }
   }
-  table_.set_entries(id, entries);
+  const auto entries_under = [&](const RoutePolicy& policy) {
+    return router ? evaluate_routes(policy, *router) : std::vector<RouteEntry>();
+  };
+  table_.set_entries(id, entries_under(applied_));
   table_.set_pending_subnets(id, std::move(pending));
+  for (ClientRoutes& routes : client_routes_) {
+    std::vector<RouteEntry> entries = entries_under(routes.settings().policy);
+    std::erase_if(entries, [](const RouteEntry& entry) { return !entry.is_accepted; });
+    routes.table().set_entries(id, entries);
+  }
 }
 
-std::vector<RouteEntry> RouteManager::evaluate_routes(const Id& id,
-                                                      const records::RecordPtr& record) const {
-  const auto selects_router = [&](const AcceptRule& rule) { return selects(rule, id); };
+std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy,
+                                                      const PeerRecord& router) const {
+  const auto selects_router = [&](const AcceptRule& rule) { return selects(rule, router); };
   std::vector<RouteEntry> out;
-  for (const Prefix& range : advertisement_in(record).routes) {
-    const LocalRange* conflict = applied_.find_conflict(range);
-    out.push_back({range, id, applied_.accepts(range, selects_router),
+  for (const Prefix& range : advertised_by(router.id)) {
+    const LocalRange* conflict = policy.find_conflict(range);
+    out.push_back({range, router.id, policy.accepts(range, selects_router),
                    conflict ? std::optional(*conflict) : std::nullopt});
   }
   return out;
@@ -281,10 +463,16 @@ std::vector<Prefix> RouteManager::expected_subnets(const Id& id,
 }
 
 void RouteManager::publish_changes(Instant now) {
-  const RouteTable::Changes changes = table_.commit([&](const Id& router) {
+  const auto is_online = [&](const Id& router) {
     const Peer* peer = directory_.find(router);
     return (peer && peer->is_online()) || registered_->is_registered(router);
-  });
+  };
+  // Only the control thread uses the clients' tables, so their changes concern nobody else.
+  for (ClientRoutes& routes : client_routes_) {
+    routes.table().commit(is_online);
+    if (!next_health_check_ && !routes.table().redundant_ranges().empty()) next_health_check_ = now;
+  }
+  const RouteTable::Changes changes = table_.commit(is_online);
   if (!changes.has_any) return;
   for (const Prefix& range : changes.ranges) out_.range_changed(range);
   // The packet filter must tell a public subnet from the internet, and knows the exit nodes. No
@@ -296,15 +484,25 @@ void RouteManager::publish_changes(Instant now) {
 
 void RouteManager::check_routers(Instant now) {
   next_health_check_.reset();
-  for (const Prefix& range : table_.redundant_ranges()) {
-    const Routers& routers = table_.ranges().at(range);
-    next_health_check_ = now + RouterMonitor::kInterval;
-    const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
-    if (!next || next->record.id == routers.current) continue;
-    table_.set_current(range, next->record.id);
+  for (ClientRoutes& routes : client_routes_) replace_failed_routers(now, routes.table());
+  for (const Prefix& range : replace_failed_routers(now, table_)) {
     out_.range_changed(range);
     emit(RoutesChanged{});
   }
+}
+
+// Returns the ranges that have a new router.
+std::vector<Prefix> RouteManager::replace_failed_routers(Instant now, RouteTable& table) {
+  std::vector<Prefix> out;
+  for (const Prefix& range : table.redundant_ranges()) {
+    const Routers& routers = table.ranges().at(range);
+    next_health_check_ = now + RouterMonitor::kInterval;
+    const Peer* next = directory_.find(monitor_.choose(now, range, routers.current, routers.all));
+    if (!next || next->record.id == routers.current) continue;
+    table.set_current(range, next->record.id);
+    out.push_back(range);
+  }
+  return out;
 }
 
 }  // namespace ginnel::node

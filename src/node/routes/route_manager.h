@@ -1,10 +1,11 @@
 // Routes through other nodes: subnets, exit nodes and WireGuard clients. An advertised route is
 // used only if a rule accepts it from that router. Emits RoutesChanged on changes.
+// A gateway also keeps the routes that the policy assigns to its clients (ClientRoutes).
 // Only the routers whose record or directory entry has changed are evaluated again.
 #pragma once
 #include "node/endpoints/local_endpoints.h"
 #include "node/replication/record_service.h"
-#include "node/routes/route_table.h"
+#include "node/routes/client_routes.h"
 #include "node/routes/router_monitor.h"
 #include "node/wg_clients/wg_client_manager.h"
 
@@ -46,12 +47,29 @@ class RouteManager : Component {
   // --- Longest-prefix lookup. Certified addresses and local WireGuard clients take precedence.
   const std::map<Prefix, Routers>& ranges() const { return table_.ranges(); }
   bool has_route(const Address& destination) const { return table_.find(destination) != nullptr; }
-  std::optional<Id> next_hop(Instant now, const Address& destination);
-  bool is_allowed_source(const Id& node, const Address& source) const;
+  // In these, `client` is the other end of the packet. Unless it is a WireGuard client of this
+  // node, it has no effect. See ClientRoutes::find() for the result.
+  const RouteTable::Route* find_route(const Address& remote, const Address& client = {}) const;
+  std::optional<Id> next_hop(Instant now, const Address& destination, const Address& client = {});
+  bool is_allowed_source(const Id& node, const Address& source, const Address& client) const;
+  // Returns null unless this node is the client's gateway, and the policy assigns it routes.
+  const ClientRoutes* routes_of(const Address& client) const;
+  // The union of ClientRoutes::scope().
+  std::vector<Prefix> client_scope() const;
+
+  // --- The routes of other nodes, as far as the records show them: they do not include a node's
+  // ginnel.toml or its LANs. These visit every router.
+  std::vector<Prefix> advertised_by(const Id& node) const;
+  // The nodes that advertise a subnet with this address.
+  std::vector<Id> advertisers_of(const Address& address) const;
+  // For this node, ignores `assigned` and returns the table in use.
+  RouteTable predict_routes(const Id& node, const std::vector<AcceptRule>& assigned) const;
+  ClientRoutes predict_client_routes(const Id& gateway, std::vector<AcceptRule> assigned) const;
 
   // --- Node events
   // Call when certificates or WireGuard clients change.
   void schedule_reconcile(Instant now);
+  void handle_network_policy(Instant now, const acl::NetworkPolicy& policy);
   void handle_allowlist_changed(Instant now);
   void handle_records(Instant now, const RecordChanges& changes);
   void handle_timeout(Instant now);
@@ -64,6 +82,8 @@ class RouteManager : Component {
  private:
   void load_advertisement(const Id& id);
   void load_all_advertisements(Instant now);
+  void watch_routers(Instant now);
+  std::vector<const AcceptRule*> all_rules() const;
   void mark_all_stale();
   void mark_changed_peers_stale();
   void mark_name_holders_stale();
@@ -71,11 +91,19 @@ class RouteManager : Component {
   void advertise(Instant now);
   RoutePolicy effective_policy() const;
   void update_local_state();
+  void update_clients(Instant now);
+  void group_clients();
+  ClientRoutes::Settings client_settings(const Id& gateway, std::vector<AcceptRule> assigned) const;
   void update_router(const Id& id);
-  std::vector<RouteEntry> evaluate_routes(const Id& id, const records::RecordPtr& record) const;
+  std::optional<PeerRecord> describe_router(const Id& id) const;
+  bool selects(const AcceptRule& rule, const PeerRecord& router) const;
+  std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy,
+                                          const PeerRecord& router) const;
+  void predict_entries(const RoutePolicy& policy, const Id& owner, RouteTable& table) const;
   std::vector<Prefix> expected_subnets(const Id& id, const records::RecordPtr& record) const;
   void publish_changes(Instant now);
   void check_routers(Instant now);
+  std::vector<Prefix> replace_failed_routers(Instant now, RouteTable& table);
 
   Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
@@ -93,6 +121,11 @@ class RouteManager : Component {
   RoutePolicy policy_;
   RoutePolicy applied_;  // the effective policy, as last evaluated
   RouteTable table_;
+  acl::NetworkPolicy assignments_;  // only the routes and groups
+  // The clients as last grouped. Unset after a change of `assignments_`.
+  std::optional<std::vector<acl::Principal>> grouped_clients_;
+  std::vector<ClientRoutes> client_routes_;      // one for all clients with the same rules
+  std::map<Address, std::size_t> client_index_;  // into `client_routes_`
   std::optional<Instant> next_reconcile_, next_health_check_;
   Instant reconcile_bucket_;
 };

@@ -125,11 +125,16 @@ std::set<Prefix> RouteTable::pending_subnets() const {
   return out;
 }
 
-const Routers* RouteTable::find(const Address& address) const {
+const RouteTable::Route* RouteTable::find(const Address& address) const {
+  const Route* route = find_range(address);
+  return route && !route->second.all.empty() ? route : nullptr;
+}
+
+const RouteTable::Route* RouteTable::find_range(const Address& address) const {
   for (const auto& [length, count] : lengths_) {
     if (address.is_v4() && length < kAllIpv4.length) break;
     const auto found = ranges_.find(Prefix::make(address, length));
-    if (found != ranges_.end()) return found->second.all.empty() ? nullptr : &found->second;
+    if (found != ranges_.end()) return &*found;
   }
   return nullptr;
 }

@@ -38,6 +38,7 @@ class RouteTable {
  public:
   // Ordered by router, and then as advertised.
   using Entries = std::multiset<RouteEntry, ByRouter>;
+  using Route = std::pair<const Prefix, Routers>;
   struct Changes {
     std::set<Prefix> ranges;  // that were added to ranges(), removed, or changed
     bool has_public_entries = false;
@@ -66,8 +67,10 @@ class RouteTable {
   const std::map<Prefix, Routers>& ranges() const { return ranges_; }
   // The ranges with more than one router.
   const std::set<Prefix>& redundant_ranges() const { return redundant_; }
-  // Longest-prefix match. Returns null if there is no route.
-  const Routers* find(const Address& address) const;
+  // Longest-prefix match. Returns null if there is no route, or if the address stays local.
+  const Route* find(const Address& address) const;
+  // Like find(), but also returns a local range inside a route.
+  const Route* find_range(const Address& address) const;
 
  private:
   static std::vector<RouteEntry> replace(Entries& all, const Id& router,

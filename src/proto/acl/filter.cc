@@ -160,6 +160,11 @@ bool Filter::allows(const RuleMasks& from, const RuleMasks& to, std::uint8_t pro
   return set_allows(policy_.network, 0) && set_allows(policy_.local, kRulesMax);
 }
 
+bool Filter::allows_flow(const Address& source, const Endpoint& destination,
+                         std::uint8_t protocol) const {
+  return allows(masks_at(source), masks_at(destination.address), protocol, destination.port);
+}
+
 bool Filter::allows_packet(Instant now, Direction direction, const Packet& packet) const {
   const Flow& flow = packet.flow;
   const RuleMasks from = masks_at(flow.source);
@@ -176,7 +181,7 @@ bool Filter::allows_packet(Instant now, Direction direction, const Packet& packe
   const bool reverse = allows(to, from, flow.protocol, flow.source_port);
   if (packet.kind == Packet::Kind::kEstablished) return forward || reverse;
   if (forward && !reverse)
-    (direction == Direction::kIn ? flows_->in : flows_->out).insert(now, flow);
+    (direction == Direction::kOut ? flows_->out : flows_->in).insert(now, flow);
   if (forward || !reverse) return forward;
   // On a forwarding node, both the request and the reply are inbound.
   return flows_->out.refresh(now, flow.reversed()) || flows_->in.refresh(now, flow.reversed());

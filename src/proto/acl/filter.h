@@ -12,7 +12,11 @@
 
 namespace ginnel::acl {
 
-enum class Direction : std::uint8_t { kIn, kOut };  // from a peer, to a peer
+enum class Direction : std::uint8_t {
+  kIn,       // from a peer to this host
+  kOut,      // from this host to a peer
+  kTransit,  // between a WireGuard client and a peer, without entering this host
+};
 
 // Connection tracking state that survives policy changes. Separate tables prevent an inbound flood
 // from evicting outbound flows.
@@ -61,6 +65,9 @@ class Filter {
   [[nodiscard]] bool set_node(const Id& id, std::optional<Principal> principal);
 
   Verdict evaluate(Instant now, Direction direction, ConstBytes bytes) const;
+  // Whether `source` may open a connection. Unlike Policy::denied_by(), this includes the
+  // exceptions for DNS.
+  bool allows_flow(const Address& source, const Endpoint& destination, std::uint8_t protocol) const;
 
   const Policy& policy() const { return policy_; }
   const Principal* find_node(const Id& id) const;
