@@ -110,6 +110,7 @@ Result<void, Error> Daemon::open() {
   if (const auto stored = store().get(kShortNamesRecord); stored && *stored)
     short_names_ = **stored;
   admin_.emplace(engine_);
+  overlay_dns_.open_relay([this] { return next_call_id(); });
   if (auto done = open_tun(); !done) return done;
   if (auto done = open_gateway(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
@@ -446,6 +447,7 @@ void Daemon::trim_memory() {
 void Daemon::handle(const node::Event& event) {
   lookups_.handle(io::now(), event);
   if (port_streams_ && port_streams_->handle(event)) return;
+  if (overlay_dns_.handle(event)) return;
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     warnings_.add(io::now(), *notice);
     node::Notice worded = *notice;

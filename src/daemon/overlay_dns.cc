@@ -10,13 +10,13 @@ namespace {
 // How long a failed query shows that its domain is in use.
 constexpr Nanoseconds kMissedDomainLifetime = 5min;
 
-std::vector<Endpoint> host_resolvers() {
-  std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");
-  if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});  // as in resolv.conf(5)
-  return out;
-}
-
 }  // namespace
+
+void OverlayDns::open_relay(std::function<std::uint64_t()> next_call_id) {
+  relay_.emplace(
+      engine_, DnsRelay::Options{std::move(next_call_id), std::bind_front(&OverlayDns::names, this),
+                                 [this] { return routes_ != nullptr; }});
+}
 
 // Hubs also know who holds the names of offline nodes, but publish only those of their peers.
 std::optional<NameTable::Member> OverlayDns::member(const std::string& name) const {
@@ -125,17 +125,74 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
 
 // The packet filter sees only this node's address, so it cannot check a forwarded query.
 bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) const {
-  const auto& gate = engine_.node().access().access_policy();
-  if (!gate) return true;
-  const acl::Filter& filter = gate->filter;
-  return !filter.policy().denied_by(filter.principal_at(client),
-                                    filter.principal_at(resolver.address),
-                                    acl::Service::ip(acl::kUdp, resolver.port));
+  return allows_flow(engine_.node(), client, resolver, acl::kUdp);
+}
+
+bool OverlayDns::is_wg_client(const Address& address) const {
+  const node::Session* tunnel = engine_.node().wg_clients().find_by_address(address);
+  return tunnel && tunnel->has_mesh_access();
+}
+
+// The node to which a packet from `client` would go next. Unset if it would not enter a tunnel.
+std::optional<Id> OverlayDns::next_hop(const Address& client, const Address& resolver) const {
+  const node::Node& node = engine_.node();
+  if (const node::Peer* member = node.directory().find_address(resolver)) return member->record.id;
+  const node::RouteTable::Route* route = node.routes().find_route(resolver, client);
+  if (!route || route->second.all.empty()) return std::nullopt;
+  if (is_exit(route->first) && !is_public(resolver)) return std::nullopt;
+  return route->second.current;
 }
 
 bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) const {
-  return has_route_to(resolver.address) &&
-         (is_local_client(client) || is_allowed(client, resolver));
+  if (is_local_client(client)) return has_route_to(resolver.address);
+  if (!is_allowed(client, resolver)) return false;
+  if (!is_wg_client(client)) return has_route_to(resolver.address);
+  if (next_hop(client, resolver.address)) return true;
+  // While a client's exit node is missing, its queries must not leave from this host instead.
+  const bool belongs_to_exit =
+      is_public(resolver.address) && engine_.node().routes().find_route(resolver.address, client);
+  return !belongs_to_exit && has_route_to(resolver.address);
+}
+
+// A client to which the policy assigns another exit node resolves public names there, or nowhere.
+std::optional<std::vector<Endpoint>> OverlayDns::exit_resolvers(const Address& client) const {
+  const node::Node& node = engine_.node();
+  const node::ClientRoutes* own = node.routes().routes_of(client);
+  if (!own || !own->has_exit_rule() || std::ranges::any_of(own->settings().via_gateway, is_exit))
+    return std::nullopt;
+  std::vector<Endpoint> out;
+  for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
+    const auto route = own->table().ranges().find(all);
+    if (route == own->table().ranges().end()) continue;
+    if (const node::Peer* exit = node.directory().find(route->second.current))
+      out.push_back({exit->record.addresses.front(), kOverlayDnsPort});
+  }
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  return out;
+}
+
+// True if a socket of this host takes the client's way, and both may use it. That saves a hop
+// through the other daemon, and also works if that one is of 0.3.
+bool OverlayDns::can_query_directly(const Address& client, const Endpoint& resolver) const {
+  const Address& self = engine_.node().self().addresses.front();
+  return next_hop(self, resolver.address) == next_hop(client, resolver.address) &&
+         has_route_to(resolver.address) && is_allowed(self, resolver) &&
+         is_allowed(client, resolver);
+}
+
+UpstreamQuery::Relay OverlayDns::relay_for(const Address& client) {
+  if (!is_wg_client(client)) return {};
+  return [this, client](const Endpoint& resolver, dns::Transport transport, ConstBytes request,
+                        UpstreamQuery::Done done) -> std::shared_ptr<void> {
+    if (can_query_directly(client, resolver)) return nullptr;
+    // Without a next hop, the resolver is on this host's LAN, or is a public one. If the route has
+    // gone since the query arrived, the request fails for want of a peer.
+    const std::optional<Id> via = next_hop(client, resolver.address);
+    if (!via && may_forward(client, resolver)) return nullptr;
+    return relay_->send(via.value_or(Id()),
+                        {client, resolver, transport == dns::Transport::kTcp, request},
+                        std::move(done));
+  };
 }
 
 std::vector<Error> OverlayDns::split_problems() const {
@@ -267,7 +324,9 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
        .host_resolvers = host_resolvers,
        .may_recurse = std::bind_front(&OverlayDns::may_recurse, this),
        .on_no_response = std::bind_front(&OverlayDns::handle_no_response, this),
-       .prepare = [this](const std::string& name) { return look_up(names(), name); }});
+       .prepare = [this](const std::string& name) { return look_up(names(), name); },
+       .exit_resolvers = std::bind_front(&OverlayDns::exit_resolvers, this),
+       .relay_for = std::bind_front(&OverlayDns::relay_for, this)});
 }
 
 }  // namespace ginnel::daemon

@@ -3,6 +3,7 @@
 #pragma once
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/split_monitor.h"
+#include "daemon/dns_relay.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
@@ -15,6 +16,11 @@ class OverlayDns {
   OverlayDns(runtime::Engine& engine, const std::unique_ptr<RouteManager>& routes,
              node::LookupWaiter& lookups, std::function<void()> resume)
       : engine_(engine), routes_(routes), lookups_(lookups), resume_(std::move(resume)) {}
+
+  // Call once the engine is open, and before update().
+  void open_relay(std::function<std::uint64_t()> next_call_id);
+  // Returns true if the event was for the DnsRelay.
+  bool handle(const node::Event& event) { return relay_ && relay_->handle(event); }
 
   NameTable::Sources sources() const;
   // Built on demand, and valid until invalidate(). Needs no TUN device.
@@ -29,7 +35,8 @@ class OverlayDns {
   // Returns false while the hubs are asked for a member that `table` needs to answer for `name`.
   bool look_up(const NameTable& table, const std::string& name);
 
-  // A ResolverFilter. The resolver needs a route, and the access rules must let `client` query it.
+  // A ResolverFilter. This node or the WireGuard client needs a route to the resolver, and the
+  // access rules must let `client` query it.
   bool may_forward(const Address& client, const Endpoint& resolver) const;
   // One error for each split domain that was queried recently, but has no usable resolver.
   std::vector<Error> split_problems() const;
@@ -56,6 +63,11 @@ class OverlayDns {
   bool is_local_client(const Address& client) const;
   bool has_route_to(const Address& resolver) const;
   bool is_allowed(const Address& client, const Endpoint& resolver) const;
+  bool is_wg_client(const Address& address) const;
+  std::optional<Id> next_hop(const Address& client, const Address& resolver) const;
+  std::optional<std::vector<Endpoint>> exit_resolvers(const Address& client) const;
+  bool can_query_directly(const Address& client, const Endpoint& resolver) const;
+  UpstreamQuery::Relay relay_for(const Address& client);
 
   runtime::Engine& engine_;
   const std::unique_ptr<RouteManager>& routes_;
@@ -66,6 +78,7 @@ class OverlayDns {
   mutable std::optional<NameTable> names_;
   std::map<Id, std::string> peer_names_;             // as of the last update
   std::optional<SplitMonitor> monitor_;              // needs the engine to be open
+  std::optional<DnsRelay> relay_;                    // outlives the servers' queries
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;
   std::map<std::string, Instant> missed_until_;  // by domain, after a query has failed

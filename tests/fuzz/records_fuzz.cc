@@ -1,10 +1,12 @@
-// Parses the input as a certificate, a route advertisement, a record and a list of records.
+// Parses the input as a certificate, a route advertisement, a relayed DNS query, a record and a
+// list of records.
 #include "base/assert.h"
 #include "proto/records/audit.h"
 #include "proto/records/registry.h"
 #include "proto/records/retention.h"
 #include "proto/records/testing/samples.h"
 #include "proto/records/wg_client.h"
+#include "proto/wire/relayed_query.h"
 #include "proto/wire/signing.h"
 
 namespace {
@@ -30,6 +32,11 @@ void check_advertisement(ConstBytes bytes) {
   const auto advertisement = wire::parse<wire::RouteAdvertisement>(bytes);
   if (!advertisement) return;
   GINNEL_ASSERT(equal(wire::to_bytes(*advertisement), bytes));
+}
+
+void check_relayed_query(ConstBytes bytes) {
+  const auto query = wire::parse<wire::RelayedQuery>(bytes);
+  if (query) GINNEL_ASSERT(equal(query->message, bytes.last(query->message.size())));
 }
 
 // Mutation cannot produce a valid signature, but a thief can.
@@ -78,6 +85,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const ConstBytes bytes = std::as_bytes(std::span(data, size));
   check_certificate(samples, bytes);
   check_advertisement(bytes);
+  check_relayed_query(bytes);
   std::vector<RecordPtr> list = parse_records(bytes, parse_record);
   append_new(list, {parse_record(bytes)});
   if (list.empty()) return 0;

@@ -29,6 +29,12 @@ std::vector<Endpoint> read_resolv_conf(const char* path) {
   return out;
 }
 
+std::vector<Endpoint> host_resolvers() {
+  std::vector<Endpoint> out = read_resolv_conf("/etc/resolv.conf");
+  if (out.empty()) out.push_back({Address::v4(127, 0, 0, 1), kDnsPort});
+  return out;
+}
+
 DnsServer::DnsServer(io::EventLoop& loop, DnsServerOptions options)
     : loop_(loop),
       options_(std::move(options)),
@@ -78,7 +84,11 @@ DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& q
   if (auto response = names.lookup(query.name)) return {*std::move(response)};
   if (options_.may_recurse && !options_.may_recurse(client)) return refuse();
   std::vector<Endpoint> resolvers = names.split_resolvers(query.name);
-  if (resolvers.empty()) return {{dns::Rcode::kRefused}, options_.host_resolvers()};
+  if (resolvers.empty()) {
+    auto exit = options_.exit_resolvers ? options_.exit_resolvers(client) : std::nullopt;
+    if (exit) return {{dns::Rcode::kRefused}, *std::move(exit)};
+    return {{dns::Rcode::kRefused}, options_.host_resolvers(), true};
+  }
   std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });
   if (!resolvers.empty()) return {{dns::Rcode::kRefused}, std::move(resolvers)};
   if (options_.on_no_response) options_.on_no_response(query.name);
@@ -112,7 +122,7 @@ void DnsServer::handle_datagram(const io::Received& received) {
   if (decision.resolvers.empty()) {
     send(received.from, dns::write_response(*query, decision.response, dns::Transport::kUdp));
   } else if (Exchange* exchange = start_exchange(received.from)) {
-    forward(*exchange, *query, received.bytes, std::move(decision.resolvers));
+    forward(*exchange, *query, received.bytes, std::move(decision));
   }
 }
 
@@ -162,23 +172,25 @@ void DnsServer::resume() {
 
 void DnsServer::answer(Exchange& exchange, const dns::Query& query, ConstBytes request) {
   Decision decision = decide(exchange.client.address, query);
-  if (!decision.resolvers.empty())
-    return forward(exchange, query, request, std::move(decision.resolvers));
+  if (!decision.resolvers.empty()) return forward(exchange, query, request, std::move(decision));
   const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
   respond(exchange, dns::write_response(query, decision.response, transport));
 }
 
 // Uses the client's transport, so that the client handles truncation.
 void DnsServer::forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
-                        std::vector<Endpoint> resolvers) {
+                        Decision decision) {
   const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
   const auto done = [this, &exchange, query, transport](ConstBytes response) {
     if (!response.empty()) return respond(exchange, response);
     if (options_.on_no_response) options_.on_no_response(query.name);
     respond(exchange, dns::write_response(query, {dns::Rcode::kServerFailure}, transport));
   };
-  exchange.upstream = std::make_unique<UpstreamQuery>(loop_, health_, std::move(resolvers),
-                                                      transport, request, done);
+  UpstreamQuery::Relay relay;
+  if (options_.relay_for && !decision.are_hosts)
+    relay = options_.relay_for(exchange.client.address);
+  exchange.upstream = std::make_unique<UpstreamQuery>(loop_, health_, std::move(decision.resolvers),
+                                                      transport, request, done, std::move(relay));
 }
 
 void DnsServer::respond(Exchange& exchange, ConstBytes response) {

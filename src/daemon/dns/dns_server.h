@@ -27,11 +27,17 @@ struct DnsServerOptions {
   // If set, called before `names` is asked for a name. If it returns false, the query waits for
   // DnsServer::resume().
   std::function<bool(const std::string&)> prepare{};
+  // If set, and if it returns a list, the client's queries go there instead of `host_resolvers`.
+  std::function<std::optional<std::vector<Endpoint>>(const Address& client)> exit_resolvers{};
+  // If set, returns the relay for a client's queries to split and exit resolvers, or nothing.
+  std::function<UpstreamQuery::Relay(const Address& client)> relay_for{};
 };
 
 // The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
 inline constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.conf";
 
+// Those of /etc/resolv.conf, or else the local host, as in resolv.conf(5).
+std::vector<Endpoint> host_resolvers();
 // Reads the servers from a file in the format of resolv.conf(5).
 std::vector<Endpoint> read_resolv_conf(const char* path);
 
@@ -72,6 +78,7 @@ class DnsServer {
   struct Decision {
     dns::Response response{};  // applies if there are no resolvers
     std::vector<Endpoint> resolvers{};
+    bool are_hosts = false;  // the host's own resolvers, which are never reached through a relay
   };
 
   DnsServer(io::EventLoop& loop, DnsServerOptions options);
@@ -84,8 +91,7 @@ class DnsServer {
   void handle_connection(Exchange& exchange);
   bool is_prepared(const dns::Query& query) const;
   void answer(Exchange& exchange, const dns::Query& query, ConstBytes request);
-  void forward(Exchange& exchange, const dns::Query& query, ConstBytes request,
-               std::vector<Endpoint> resolvers);
+  void forward(Exchange& exchange, const dns::Query& query, ConstBytes request, Decision decision);
   void respond(Exchange& exchange, ConstBytes response);
   void send(const Endpoint& to, ConstBytes response);
   Exchange* start_exchange(const Endpoint& client);

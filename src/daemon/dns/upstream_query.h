@@ -29,9 +29,13 @@ class UpstreamQuery {
   // Receives the response, which is empty if all resolvers failed. It is never called from the
   // constructor, and may destroy this object.
   using Done = std::function<void(ConstBytes)>;
+  // Has another node send the query to a resolver, and calls `done` as described above. Releasing
+  // the result cancels that. Returns null if this host is to send the query itself.
+  using Relay = std::function<std::shared_ptr<void>(const Endpoint& resolver, dns::Transport,
+                                                    ConstBytes request, Done done)>;
 
   UpstreamQuery(io::EventLoop& loop, ResolverHealth& health, std::vector<Endpoint> resolvers,
-                dns::Transport transport, ConstBytes request, Done done);
+                dns::Transport transport, ConstBytes request, Done done, Relay relay = {});
   ~UpstreamQuery();
   UpstreamQuery(const UpstreamQuery&) = delete;
 
@@ -39,8 +43,10 @@ class UpstreamQuery {
   void handle_no_response();
   void try_next();
   void handle_ready();
+  bool is_response(ConstBytes message) const;
+  void handle_response(ConstBytes response);
   void finish(ConstBytes response);
-  void close_socket();
+  void end_attempt();
 
   io::EventLoop& loop_;
   ResolverHealth& health_;
@@ -49,9 +55,12 @@ class UpstreamQuery {
   dns::Transport transport_;
   ByteVector request_;
   Done done_;
+  Relay relay_;
   Instant deadline_;
   io::Alarm alarm_;
+  // The current attempt has one of these.
   std::optional<DnsSocket> socket_;
+  std::shared_ptr<void> relayed_;
 };
 
 }  // namespace ginnel::daemon
