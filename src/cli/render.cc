@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdio>
 
+#include "base/join_text.h"
 #include "cli/humanize.h"
 #include "cli/paging.h"
 #include "cli/table.h"
@@ -404,10 +405,44 @@ std::string comparison_table(const std::vector<node::PathCost>& paths) {
                   : "");
 }
 
+std::string denial_lines(const std::vector<doc::Denial>& denials, const Style& style) {
+  std::string out;
+  for (const doc::Denial& denial : denials)
+    out += "denied (" + age_cell(denial.at, style) + "): " + denial.text + "\n";
+  return out;
+}
+
+std::string access_lines(const std::optional<doc::Access>& access) {
+  if (!access) return "";
+  if (access->rules.empty()) return "access: no rule lets this node open a connection to it\n";
+  std::string out;
+  for (const doc::Access::Rule& rule : access->rules) {
+    out += std::string("access: ") + (rule.local ? "local" : "network") + " rule " +
+           std::to_string(rule.number) + " allows " + join_text(rule.what, ", ") + "\n";
+  }
+  return out;
+}
+
+std::string client_lines(const doc::WhyClient& client) {
+  std::string out = client.name + "  " + or_dash(client.address) + "  WireGuard client of " +
+                    client.gateway + (client.online ? ", online\n" : ", offline\n");
+  out +=
+      "ports: it has no Id, so listeners and embedded nodes refuse its connections\n"
+      "  -> to let it reach a listener, run on a member: ginnel forward ADDRESS:PORT NODE:PORT\n";
+  for (const doc::Route& route : client.routes) {
+    out += "its route " + route.range + " via " + route.via +
+           (route.note.empty() ? "" : ": " + route.note) + "\n";
+  }
+  return client.stale_export ? out + render_stale_export(*client.stale_export) : out;
+}
+
 std::string path_report(const doc::Why& report, const Style& style) {
   const doc::PeerName& peer = report.peer;
-  std::string out = report.route ? route_lines(*report.route) : "";
-  if (report.route && peer.id.is_nil()) return out;
+  std::string out = report.name ? render_name_lookup(*report.name) : "";
+  if (report.client) out += client_lines(*report.client);
+  if (report.route) out += route_lines(*report.route);
+  if (!out.empty() && peer.id.is_nil())
+    return out + access_lines(report.access) + denial_lines(report.refused, style);
   out += peer.name + "  " + or_dash(peer.address) + "  " + path_text(report.path) + "\n";
   if (report.hub) out += move_line(*report.hub);
   out += ping_loss_line(report) + repair_line(report.repair) + userspace_lines(report);
@@ -418,9 +453,7 @@ std::string path_report(const doc::Why& report, const Style& style) {
     out += "limit: the relay limits this node to " + rate_text(static_cast<double>(*rate)) +
            "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";
   }
-  for (const doc::Denial& denial : report.refused) {
-    out += "denied (" + age_cell(denial.at, style) + "): " + denial.text + "\n";
-  }
+  out += access_lines(report.access) + denial_lines(report.refused, style);
   if (report.away) out += offline_text(*report.away, style) + "\n";
   if (report.hub && report.hub->state != PeerState::kOnline) {
     out +=
@@ -443,6 +476,23 @@ std::string path_report(const doc::Why& report, const Style& style) {
 }
 
 }  // namespace
+
+std::string render_name_lookup(const doc::NameLookup& lookup) {
+  std::string out = "name: " + lookup.name;
+  if (!lookup.alias_of.empty()) out += ", an alias of " + lookup.alias_of + ",";
+  out +=
+      lookup.addresses.empty() ? " does not resolve" : " is " + join_text(lookup.addresses, ", ");
+  if (!lookup.resolvers.empty()) out += " (split DNS at " + join_text(lookup.resolvers, ", ") + ")";
+  return out + "\n";
+}
+
+std::string render_stale_export(const doc::StaleExport& client) {
+  std::vector<std::string> changes;
+  if (!client.missing.empty()) changes.push_back("add " + join_text(client.missing, ", "));
+  if (!client.obsolete.empty()) changes.push_back("remove " + join_text(client.obsolete, ", "));
+  return client.name + " needs a new export to " + join_text(changes, " and to ") +
+         ": ginnel wg export " + client.name + " --replace\n";
+}
 
 std::string render_why(const doc::Why& report, const Style& style) {
   return path_report(report, style) + drop_lines(report.drops, style);

@@ -24,6 +24,9 @@ std::string reported_problems(const std::string& name,
 std::string render_peer(const doc::Peer& peer, const Style& style);
 std::string render_peers(const doc::Peers& peers, const Style& style);
 std::string render_hubs(const doc::Hubs& hubs, const Style& style);
+// Each of these is one line.
+std::string render_name_lookup(const doc::NameLookup& lookup);
+std::string render_stale_export(const doc::StaleExport& client);
 std::string render_why(const doc::Why& report, const Style& style);
 // `pong from bob (10.66.0.3) via punched udp4 198.51.100.7:4164 in 3.1 ms`, without a newline.
 std::string render_pong(const doc::Pong& line);

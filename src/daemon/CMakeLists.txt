@@ -4,7 +4,7 @@ ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
-    dns_relay.cc overlay_dns.cc api/policy_api.cc
+    dns_relay.cc overlay_dns.cc api/name_lookup.cc api/policy_api.cc api/traffic_report.cc
     api/api_router.cc
     api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
     api/api_table.cc api/route_api.cc

@@ -5,7 +5,7 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 # Assembles the components, and dispatches packets and timers to them.
 ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc lookups.cc node.cc node_state.cc
-    peer_resolver.cc persistent_state.cc receive.cc timers.cc
+    peer_resolver.cc persistent_state.cc reachability.cc receive.cc timers.cc
     session/admission_control.cc session/authorization.cc session/backlog.cc
     session/crash_detector.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc
@@ -136,6 +136,7 @@ ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_
 # Counts signature checks, and measures their CPU time.
 ginnel_test(node_routers_test SOURCES routes/many_routers_test.cc
   DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
+ginnel_test(node_reachability_test SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
 ginnel_test(node_flood_test SOURCES tests/security/flood_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})

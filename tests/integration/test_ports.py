@@ -371,8 +371,7 @@ def test_listeners_refuse_wireguard_clients(lab):
     assert "refuse WireGuard clients" in lab.nodes["vpn2"].daemon.cli("why", "vpn")
     assert "it refuses UDP, the system's ping, WireGuard clients" in lab.hub.cli("why", "app2")
     for client in ("phone", values["Address"][0].split("/")[0]):
-        with pytest.raises(NodeFailed, match="listeners and embedded nodes refuse"):
-            lab.hub.cli("why", client)
+        assert "listeners and embedded nodes refuse" in lab.hub.cli("why", client)
 
 
 def test_plain_tcp_to_a_killed_embedded_node_fails(lab):

@@ -178,7 +178,7 @@ std::vector<Command> connectivity_commands() {
        .run = run_ping},
       {.name = "why",
        .synopsis = "PEER",
-       .summary = "Explain the path to a peer or address and suggest fixes",
+       .summary = "Explain the path to a peer, name or address, with fixes",
        .examples = {"ginnel why bob", "ginnel why 192.168.7.20",
                     "ginnel why bob --json | jq .attempts[]"},
        .exits = {1, 3, 4, 5, 130},

@@ -1,8 +1,10 @@
 // policy check, diff, apply, confirm, rollback, show and test.
 #include <cmath>
 
+#include "base/join_text.h"
 #include "cli/admin_call.h"
 #include "cli/input.h"
+#include "cli/render.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/config/toml_file.h"
 #include "runtime/doc/policy.h"
@@ -13,6 +15,13 @@ namespace {
 std::string warning_lines(const std::vector<std::string>& warnings, const std::string& prefix) {
   std::string out;
   for (const std::string& text : warnings) out += prefix + "warning: " + text + "\n";
+  return out;
+}
+
+std::string stale_export_lines(const std::vector<doc::StaleExport>& clients,
+                               const std::string& prefix) {
+  std::string out;
+  for (const doc::StaleExport& client : clients) out += prefix + render_stale_export(client);
   return out;
 }
 
@@ -50,7 +59,8 @@ std::string render_policy(const doc::Policy& policy) {
   out += target.empty()
              ? "# names are not published on this host: no TUN device, or dns.names is off\n"
              : "# names are published in " + target + "\n";
-  out += warning_lines(policy.warnings, "# ") + "\n" + policy.toml;
+  out += warning_lines(policy.warnings, "# ") + stale_export_lines(policy.stale_exports, "# ") +
+         "\n" + policy.toml;
   if (policy.own.empty()) return out;
   return out + "\n# traffic to and from this node must also match a rule in its ginnel.toml:\n" +
          rules_toml(policy.own, "# ");
@@ -67,7 +77,8 @@ std::string approval_lines(const std::vector<doc::NameApproval>& approved,
 std::string render_policy_change(const doc::PolicyChange& change) {
   std::string out = change.changed ? change.diff : "no changes\n";
   if (change.approved) out += approval_lines(*change.approved, "approved");
-  return out + network_rules_line(change.policy) + warning_lines(change.policy.warnings, "");
+  return out + network_rules_line(change.policy) + warning_lines(change.policy.warnings, "") +
+         stale_export_lines(change.policy.stale_exports, "");
 }
 
 // Unlike print_response(), keeps the line breaks in strings.
@@ -121,7 +132,8 @@ Outcome run_policy_diff(Context& context, const Arguments& arguments) {
   if (!result) return Fail(result.error());
   if (!arguments.json)
     context.err << sanitize_text(context, approval_lines(result->approved, "would approve") +
-                                              warning_lines(result->warnings, ""));
+                                              warning_lines(result->warnings, "") +
+                                              stale_export_lines(result->stale_exports, ""));
   return arguments.has("--exit-code") && result->changed ? 1 : 0;
 }
 
@@ -147,7 +159,7 @@ Outcome run_policy_show(Context& context, const Arguments& arguments) {
   return to_outcome(print_policy<doc::Policy>(context, arguments, response, render_policy));
 }
 
-std::string render_policy_test(const doc::PolicyVerdict& verdict) {
+std::string verdict_rule_line(const doc::PolicyVerdict& verdict) {
   if (!verdict.allowed) return "denied: " + verdict.reason.value_or("") + "\n";
   std::string by;
   if (verdict.network_rule) by = " by network rule " + std::to_string(*verdict.network_rule);
@@ -155,7 +167,29 @@ std::string render_policy_test(const doc::PolicyVerdict& verdict) {
     by += by.empty() ? " by" : " and";
     by += " local rule " + std::to_string(*verdict.own_rule);
   }
-  return "allowed" + (by.empty() ? ": there are no rules" : by) + "\n";
+  return "allowed" + (by.empty() ? ": " + verdict.reason.value_or("there are no rules") : by) +
+         "\n";
+}
+
+std::string verdict_route_line(const doc::PolicyVerdict::Route& route) {
+  std::string out;
+  if (!route.range.empty()) out = route.range + " via " + join_text(route.via, " or ");
+  if (!route.gateway.empty())
+    out += (out.empty() ? "" : ", ") + ("through the gateway " + route.gateway);
+  return out.empty() ? out : "route: " + out + "\n";
+}
+
+// The first line is the answer.
+std::string render_policy_test(const doc::PolicyVerdict& verdict) {
+  const std::string name = verdict.name ? render_name_lookup(*verdict.name) : "";
+  const doc::PolicyVerdict::Route& route = verdict.route;
+  const std::string steps = name + verdict_route_line(route);
+  const std::string hint = route.hint.empty() ? "" : "  -> " + route.hint + "\n";
+  const std::string no_route = route.problem.empty() ? "" : route.problem + "\n" + hint;
+  if (!verdict.name_problem.empty()) return "unreachable: " + verdict.name_problem + "\n" + name;
+  if (no_route.empty()) return verdict_rule_line(verdict) + steps;
+  if (!verdict.allowed) return verdict_rule_line(verdict) + name + "route: " + no_route;
+  return "unreachable: " + no_route + steps + "rules: " + verdict_rule_line(verdict);
 }
 
 Outcome run_policy_test(Context& context, const Arguments& arguments) {
@@ -165,7 +199,7 @@ Outcome run_policy_test(Context& context, const Arguments& arguments) {
   const auto verdict =
       print_response<doc::PolicyVerdict>(context, arguments, response, render_policy_test);
   if (!verdict) return Fail(verdict.error());
-  return verdict->allowed ? 0 : 1;
+  return verdict->reachable ? 0 : 1;
 }
 
 }  // namespace
@@ -239,13 +273,16 @@ std::vector<Command> policy_commands() {
                 "for `ginnel policy apply`."},
       {.name = "policy test",
        .synopsis = "FROM TO WHAT",
-       .summary = "Check whether the policy allows a connection",
+       .summary = "Check the name, route and rule for a connection",
        .examples = {"ginnel policy test alice db tcp/5432",
-                    "ginnel policy test alice 192.168.7.20 icmp"},
+                    "ginnel policy test alice 192.168.7.20 icmp",
+                    "ginnel policy test phone wiki tcp/443"},
        .exits = {1, 3, 4, 5},
        .run = run_policy_test,
-       .notes = "FROM and TO are names, Ids or addresses. No traffic is sent. Exits with 1 if "
-                "denied. Local rules in other nodes' ginnel.toml are not considered."},
+       .notes =
+           "FROM and TO are nodes, WireGuard clients, addresses or names from the policy's DNS "
+           "settings. Sends only the query for a name in a split domain. Exits with 1 if "
+           "denied or unreachable. Other nodes' ginnel.toml is not considered."},
   };
 }
 

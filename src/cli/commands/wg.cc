@@ -164,7 +164,8 @@ std::vector<Command> wg_commands() {
        .lost_output_hint =
            "the private key was lost; `ginnel revoke` this client and export it again",
        .notes =
-           "The client can reach all nodes by name, and the gateway's routes. The gateway needs a "
+           "The client can reach all nodes by name, the routes that the policy assigns to it, and "
+           "the gateway's routes. The gateway needs a "
            "public address, and can read and forge the client's traffic. This node needs an admin "
            "key or, in a shared-secret network, must be the gateway. --replace keeps the gateway "
            "and every setting that you do not give again.",

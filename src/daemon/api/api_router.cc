@@ -4,6 +4,7 @@
 
 #include "base/peer_spec.h"
 #include "daemon/api/node_selection.h"
+#include "daemon/api/traffic_report.h"
 #include "daemon/daemon.h"
 #include "daemon/gateway/gateway.h"
 #include "daemon/node_web_ui.h"
@@ -45,7 +46,8 @@ std::string connect_response(const Result<void, Error>& outcome) {
          std::to_string(body.size()) + "\r\n\r\n" + body;
 }
 
-// A WireGuard client has no path to describe, but its user may wonder about refused connections.
+// A client from ginnel.toml has no path to describe, but its user may wonder about refused
+// connections.
 std::optional<Error> explain_wg_client(Daemon& daemon, const std::string& peer) {
   const node::Node& node = daemon.node();
   const PeerSpec spec =
@@ -201,14 +203,40 @@ void ApiRouter::resolve(const RoutedRequest& call) {
 }
 
 void ApiRouter::explain_path(const RoutedRequest& call) {
-  const std::string& peer = call.argument;
-  const Responder& responder = call.responder;
-  const auto routed = routes_.explain(peer);
-  doc::Why out;
+  const auto explain = [this, target = call.argument,
+                        responder = call.responder](const std::optional<NameLookup::Answer>& name) {
+    doc::Why out;
+    if (!name) return explain_target(target, out, responder);
+    out.name = name->document();
+    if (!name->addresses.empty())
+      return explain_target(name->addresses.front().text(), out, responder);
+    if (!name->is_unanswered) return responder.ok(doc::encode(doc::WhyAddress(out)));
+    // The way to the resolver is what needs explaining.
+    explain_target(name->resolvers.front().address.text(), out, responder);
+  };
+  policy_.names().resolve(call.argument, explain);
+}
+
+void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Responder& responder) {
+  const node::Node& core = daemon_.node();
   out.drops = daemon_.sample_drops().document();
+  std::string next_hop = peer;
+  const auto principal = core.access().find_principal(peer);
+  if (principal) out.access = describe_access(core, *principal);
+  if (const auto* client = principal ? node::find_client(core, *principal) : nullptr) {
+    out.client = describe_client(core, *principal, *client);
+    out.refused = policy_.recent_denials(client->name);
+    if (client->gateway == core.self().id) return responder.ok(doc::encode(out));
+    next_hop = client->gateway.text();
+  }
+  const auto routed = routes_.explain(peer);
   if (routed) out.route = routed->route;
-  if (routed && !routed->router) return responder.ok(doc::encode(doc::WhyAddress(out)));
-  const auto id = resolve_remote_peer(daemon_.node(), routed ? routed->router->text() : peer);
+  if (routed && routed->router) next_hop = routed->router->text();
+  const bool is_name_of_self = out.name && principal && principal->id == core.self().id;
+  if (is_name_of_self) out.access.reset();
+  if (is_name_of_self || (routed && !routed->router))
+    return responder.ok(doc::encode(doc::WhyAddress(out)));
+  const auto id = resolve_remote_peer(daemon_.node(), next_hop);
   if (!id) {
     const auto ended = policy_.ended_access(peer);
     return responder.fail(ended.value_or(explain_wg_client(daemon_, peer).value_or(id.error())));
@@ -219,7 +247,7 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
   out.path = info.path;
   out.repair = info.repair;
   out.losses = info.losses;
-  out.refused = policy_.recent_denials(info.name);
+  if (!out.client) out.refused = policy_.recent_denials(info.name);
   if (routed)
     std::ranges::move(policy_.recent_denials(routed->route.address),
                       std::back_inserter(out.refused));

@@ -77,6 +77,8 @@ class ApiRouter {
   void member(const RoutedRequest& call);
   void resolve(const RoutedRequest& call);
   void explain_path(const RoutedRequest& call);
+  // `peer` is a member or an address. `out` has what is known about the name that led to it.
+  void explain_target(const std::string& peer, doc::Why out, const Responder& responder);
   void wait(const doc::WaitRequest& request, const Responder& responder);
   void events(const doc::LinesRequest& request, const Responder& responder);
   void log(const doc::LinesRequest& request, const Responder& responder);

@@ -43,7 +43,10 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
   node::Lookup out;
   for (const auto& [path, name] : kPeerFields) {
     if (!local_api::path_matches(path, target)) continue;
-    if (name.empty()) return {{local_api::percent_decoded(target.substr(path.size()))}};
+    if (name.empty()) {
+      out.peers.push_back(local_api::percent_decoded(target.substr(path.size())));
+      continue;
+    }
     for (const json& value : field(name)) {  // a string is its own only element
       if (value.is_string()) out.peers.push_back(value.get<std::string>());
     }
@@ -58,6 +61,9 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
     // A request that names no router needs all those of its range, to see if there is only one.
     if (out.peers.empty() && field("range").is_string())
       add_routers(Prefix::parse(field("range").get<std::string>()));
+  } else if (target == "/v1/policy/test" || target.starts_with("/v1/why/")) {
+    for (const std::string& text : std::vector(out.peers))
+      std::ranges::move(policy_.names().members_behind(text), std::back_inserter(out.peers));
   } else if (target == "/v1/events") {
     out.wants_all = field("follow") == true && field("known_only") != true;
   } else if (target == "/v1/wait") {

@@ -2,6 +2,7 @@
 
 #include "base/peer_spec.h"
 #include "base/rfc3339.h"
+#include "daemon/api/traffic_report.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
@@ -56,7 +57,8 @@ Result<acl::Principal, Error> find_destination(node::Node& node, const std::stri
 
 }  // namespace
 
-PolicyApi::PolicyApi(Daemon& daemon) : daemon_(daemon), node_(daemon.node()) {}
+PolicyApi::PolicyApi(Daemon& daemon)
+    : daemon_(daemon), node_(daemon.node()), names_(daemon.engine(), daemon.overlay_dns()) {}
 
 void PolicyApi::show(const local_api::Responder& responder) {
   doc::Policy policy = admin::show_policy(node_);
@@ -149,26 +151,44 @@ void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Res
         {Errc::kUsage, "policy test: WHAT must be one of " + std::string(config::kServiceSyntax),
          "ginnel policy test --help"});
   }
-  const auto from = node_.access().find_principal(request.from);
-  const auto to = find_destination(node_, request.to, *service);
-  if (!from || !to) return responder.fail(from ? to.error() : from.error());
-  acl::Policy policy = node_.access().policy();
-  // Local rules do not apply to traffic between two other nodes.
-  const auto is_other = [&](const Id& id) { return !id.is_nil() && id != node_.self().id; };
-  if (is_other(from->id) && is_other(to->id)) policy.local.clear();
-  const auto matching_rule = [&](const acl::Rules& rules) {
-    return acl::find_allowing_rule(rules, *from, *to, *service);
+  const auto respond = [=, this](const std::optional<NameLookup::Answer>& name) {
+    const auto verdict = find_verdict(request, name, *service);
+    verdict ? responder.ok(doc::encode(*verdict)) : responder.fail(verdict.error());
   };
-  const auto denied_by = policy.denied_by(*from, *to, *service);
-  std::optional<std::string> reason;
-  for (const std::string& end : {request.to, request.from}) {
-    if (const auto ended = ended_access(end)) reason = ended->text;
+  // Messages and streams are addressed to members, without DNS.
+  if (service->kind != acl::Service::Kind::kIp || request.to == "internet")
+    return respond(std::nullopt);
+  names_.resolve(request.to, respond);
+}
+
+// Nobody resolves the source's name, so a member takes precedence over a record.
+Result<acl::Principal, Error> PolicyApi::find_source(const std::string& text) const {
+  const auto member = node_.access().find_principal(text);
+  const auto name = member ? std::nullopt : names_.find(text);
+  if (!name || name->addresses.empty()) return member;
+  return node_.access().find_principal(name->addresses.front().text());
+}
+
+Result<doc::PolicyVerdict, Error> PolicyApi::find_verdict(
+    const doc::PolicyTestRequest& request, const std::optional<NameLookup::Answer>& name,
+    const acl::Service& service) const {
+  const auto from = find_source(request.from);
+  if (!from) return Fail(from.error());
+  Result<doc::PolicyVerdict, Error> out = doc::PolicyVerdict();
+  if (name) {
+    out = test_traffic(node_, *from, *name, service);
+  } else if (const auto to = find_destination(node_, request.to, service)) {
+    out = test_traffic(node_, *from, *to, service);
+  } else {
+    return Fail(to.error());
   }
-  if (!reason && denied_by) reason = policy.explain(*denied_by, *from, *to, *service);
-  responder.ok(doc::encode(doc::PolicyVerdict{.allowed = !reason,
-                                              .network_rule = matching_rule(policy.network),
-                                              .own_rule = matching_rule(policy.local),
-                                              .reason = reason}));
+  for (const std::string& end : {request.to, request.from}) {
+    const auto ended = ended_access(end);
+    if (!out || !ended) continue;
+    out->reachable = out->allowed = false;
+    out->reason = ended->text;
+  }
+  return out;
 }
 
 }  // namespace ginnel::daemon

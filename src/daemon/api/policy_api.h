@@ -2,6 +2,7 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
+#include "daemon/api/name_lookup.h"
 #include "node/node.h"
 #include "runtime/admin/admin_api.h"
 #include "runtime/api_server/message.h"
@@ -26,13 +27,20 @@ class PolicyApi {
   std::vector<doc::Denial> recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.
   std::optional<Error> ended_access(std::string_view peer) const;
+  NameLookup& names() { return names_; }
+  const NameLookup& names() const { return names_; }
 
  private:
+  Result<acl::Principal, Error> find_source(const std::string& text) const;
+  Result<doc::PolicyVerdict, Error> find_verdict(const doc::PolicyTestRequest& request,
+                                                 const std::optional<NameLookup::Answer>& name,
+                                                 const acl::Service& service) const;
   admin::AdminApi::Done respond_with_dns_state(const local_api::Responder& responder) const;
   void add_dns_state(doc::Policy& policy) const;
 
   Daemon& daemon_;
   node::Node& node_;
+  NameLookup names_;
 };
 
 }  // namespace ginnel::daemon

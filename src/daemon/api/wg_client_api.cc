@@ -4,6 +4,7 @@
 #include "daemon/api/wg_choices.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
+#include "node/reachability.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/route_keys.h"
 #include "runtime/config/values.h"
@@ -151,6 +152,34 @@ std::optional<std::string> store_profile(node::Node& node, const records::WgClie
   return consequence + stored.error().text;
 }
 
+// The client as the policy will see it once it is signed.
+acl::Principal future_principal(const node::WgClientOptions& client,
+                                const std::optional<records::WgClientState>& previous) {
+  if (previous)
+    return {.name = previous->name, .tags = previous->tags, .owner = previous->tenure.owner.name};
+  acl::Principal out{.name = client.name, .owner = client.tenure.owner.value_or("")};
+  for (const wire::Tag& tag : client.tags) out.tags.emplace_back(tag.key, tag.value);
+  return out;
+}
+
+// Compatibility with 0.3: such a gateway has only its own routes for its clients.
+bool is_previous_release(const node::Node& node, const Id& gateway) {
+  const node::Session* session = node.sessions().find(gateway);
+  return session && session->is_ready() && !session->hello.negotiated().is_current();
+}
+
+// Adds the routes that the policy assigns to the client to those of its gateway.
+void add_assigned_ranges(const std::vector<Prefix>& assigned, std::vector<std::string>& ranges) {
+  if (std::ranges::any_of(assigned, is_exit)) ranges.clear();
+  std::vector<Prefix> present;
+  for (const std::string& text : ranges) {
+    if (const auto range = Prefix::parse(text)) present.push_back(*range);
+  }
+  for (const Prefix& range : assigned) {
+    if (!any_covers(present, range)) ranges.push_back(range.text());
+  }
+}
+
 std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
   std::vector<std::string> out;
   for (const Address& address : addresses) out.push_back(address.text());
@@ -173,6 +202,13 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
   const auto choices = merge_choices(call.request, inherited_choices(previous, client.gateway));
   if (!choices) return responder.fail(choices.error());
 
+  const std::vector<Prefix> assigned = node::assigned_ranges(
+      node, node.access().network().policy(), future_principal(client, previous), client.gateway);
+  doc::WgExportRequest request = request_for_gateway(call.request, *choices);
+  // With an exit node from the policy, the gateway needs none of its own.
+  if (std::ranges::any_of(assigned, is_exit) && !is_previous_release(node, client.gateway))
+    request.exit = false;
+
   const OnSettings on_settings = [=, this](Settings settings) {
     if (!settings) return responder.fail(settings.error());
     settings->notes.clear();
@@ -181,11 +217,21 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
           "the client's previous settings were not stored, so repeat the command with any that it "
           "needs, such as --exit");
     }
+    if (!is_previous_release(daemon_.node(), client.gateway)) {
+      add_assigned_ranges(assigned, settings->allowed_ips);
+    } else if (request.exit != choices->uses_exit) {
+      return responder.fail(
+          {Errc::kVersion, "the gateway is of release 0.3, and ignores the exit node in the policy",
+           "upgrade it, or repeat the command to use the gateway's exit node"});
+    } else if (!assigned.empty()) {
+      settings->notes.emplace_back(
+          "the gateway is of release 0.3, and ignores the routes that the policy assigns to this "
+          "client; upgrade it, and export the client again");
+    }
     const auto profile = apply_choices(call.request, *choices, *settings);
     if (!profile) return responder.fail(profile.error());
     sign_client(call, client, *profile, *settings, admin::respond_to(responder));
   };
-  const doc::WgExportRequest request = request_for_gateway(call.request, *choices);
   if (client.gateway == node.self().id) return on_settings(gateway_settings(daemon_, request));
   const std::uint64_t id = daemon_.next_call_id();
   pending_.emplace(id, on_settings);

@@ -194,6 +194,11 @@ std::vector<Address> NameTable::addresses(std::string_view name) const {
   return found == names_.end() ? std::vector<Address>() : found->second;
 }
 
+bool NameTable::is_from_settings(const std::string& name) const {
+  const std::string key = key_of(name);
+  return settings_.records.contains(key) || settings_.aliases.contains(key);
+}
+
 bool NameTable::is_primary_name(const std::string& name, const Address& address) const {
   const auto found = pointers_.find(reverse_name(address));
   return found != pointers_.end() && found->second == name;

@@ -54,6 +54,8 @@ class NameTable {
   std::optional<std::string> short_label(const std::string& name) const;
   // Accepts what a user would type: a short or full name in any case. Empty if it is unknown.
   std::vector<Address> addresses(std::string_view name) const;
+  // Returns true if a record or an alias applies to this full name.
+  bool is_from_settings(const std::string& name) const;
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
   // The full names that show whether the host's resolver applies the settings: all records and

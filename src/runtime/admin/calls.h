@@ -37,6 +37,10 @@ Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
                                              const doc::RaiseLevelRequest& request);
 
 // --- The policy (policy.cc). The last three sign with the admin key.
+// See node::stale_exports().
+std::vector<doc::StaleExport> list_stale_exports(const node::Node& node,
+                                                 const acl::NetworkPolicy& before,
+                                                 const acl::NetworkPolicy& after);
 doc::Policy show_policy(const node::Node& node);
 Result<doc::PolicyDiff, Error> diff_policy(node::Node& node, const doc::PolicyFileRequest& request);
 Result<doc::PolicyChange, Error> apply_policy(node::Node& node,

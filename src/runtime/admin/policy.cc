@@ -3,6 +3,7 @@
 
 #include "base/rfc3339.h"
 #include "io/clock.h"
+#include "node/reachability.h"
 #include "runtime/admin/calls.h"
 #include "runtime/config/policy_file.h"
 #include "runtime/doc/command_hints.h"
@@ -139,10 +140,21 @@ Result<doc::PolicyChange, Error> change_policy(node::Node& node, const auto& cha
   const acl::NetworkPolicy before = node.access().network().policy();
   if (const auto done = change(); !done) return Fail(done.error());
   const std::string diff = acl::policy_diff(before, node.access().network().policy());
-  return doc::PolicyChange{.policy = show_policy(node), .changed = !diff.empty(), .diff = diff};
+  doc::PolicyChange out{.policy = show_policy(node), .changed = !diff.empty(), .diff = diff};
+  out.policy.stale_exports = list_stale_exports(node, before, node.access().network().policy());
+  return out;
 }
 
 }  // namespace
+
+std::vector<doc::StaleExport> list_stale_exports(const node::Node& node,
+                                                 const acl::NetworkPolicy& before,
+                                                 const acl::NetworkPolicy& after) {
+  std::vector<doc::StaleExport> out;
+  for (const auto& [name, missing, obsolete] : node::stale_exports(node, before, after))
+    out.push_back({name, term_texts(missing), term_texts(obsolete)});
+  return out;
+}
 
 doc::Policy show_policy(const node::Node& node) {
   const node::NetworkRules& network = node.access().network();
@@ -163,6 +175,7 @@ doc::Policy show_policy(const node::Node& node) {
     out.id = records::short_id(record->hash);
     out.signed_at = rfc3339(records::to_wall(record->time));
   }
+  out.stale_exports = list_stale_exports(node, network.policy(), network.policy());
   if (end) out.trial_left = *end - io::now();
   return out;
 }
@@ -173,6 +186,7 @@ Result<doc::PolicyDiff, Error> diff_policy(node::Node& node,
   if (!policy) return Fail(policy.error());
   doc::PolicyDiff out{.diff = acl::policy_diff(node.access().network().policy(), *policy)};
   out.changed = !out.diff.empty();
+  out.stale_exports = list_stale_exports(node, node.access().network().policy(), *policy);
   out.warnings = selector_warnings(node, policy->selectors());
   const auto approvals = node.admin().plan_approvals(*policy);
   out.approved = approval_rows(approvals);

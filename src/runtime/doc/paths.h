@@ -1,5 +1,6 @@
 // The documents of GET /v1/why, GET /v1/map and POST /v1/ping.
 #pragma once
+#include "runtime/doc/policy.h"
 #include "runtime/doc/status.h"
 
 namespace ginnel::doc {
@@ -37,11 +38,36 @@ struct Denial {
   GINNEL_FIELDS(text, at)
 };
 
+// The rules that let this node open connections to a destination.
+struct Access {
+  struct Rule {
+    bool local = false;  // from ginnel.toml
+    std::size_t number = 0;
+    std::vector<std::string> what;
+    GINNEL_FIELDS(local, number, what)
+  };
+  std::vector<Rule> rules;  // empty if all traffic is denied
+  GINNEL_FIELDS(rules)
+};
+
+struct WhyClient {
+  std::string name;
+  std::string address;
+  std::string gateway;
+  bool online = false;
+  std::vector<Route> routes;  // that the policy assigns to it
+  std::optional<StaleExport> stale_export;
+  GINNEL_FIELDS(name, address, gateway, online, routes, omit_null(stale_export))
+};
+
 // The whole response for an address that is not reached through a peer.
 struct WhyAddress {
   std::optional<RouteLookup> route;
   std::vector<DropCount> drops;
-  GINNEL_FIELDS(route, drops)
+  std::optional<NameLookup> name;
+  std::optional<WhyClient> client;
+  std::optional<Access> access;  // unset if there are no rules
+  GINNEL_FIELDS(route, drops, omit_null(name), omit_null(client), omit_null(access))
 };
 
 struct Why : WhyAddress {
@@ -82,9 +108,10 @@ struct Why : WhyAddress {
   std::optional<std::uint64_t> relay_rate;
   std::optional<Offline> away;
   std::optional<Hub> hub;  // if the peer is one
-  GINNEL_FIELDS(omit_null(route), drops, peer, path, path.loss, repair, losses, refused, userspace,
-                omit_null(ports), attempts, comparison, omit_null(selection), or_null(pinned_by),
-                health, omit_null(relay_rate), omit_null(away), omit_null(hub))
+  GINNEL_FIELDS(omit_null(route), drops, omit_null(name), omit_null(client), omit_null(access),
+                peer, path, path.loss, repair, losses, refused, userspace, omit_null(ports),
+                attempts, comparison, omit_null(selection), or_null(pinned_by), health,
+                omit_null(relay_rate), omit_null(away), omit_null(hub))
 };
 
 struct LinkMap {

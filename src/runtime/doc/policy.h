@@ -11,6 +11,23 @@ struct PolicyRule {
   GINNEL_FIELDS(from, to, what)
 };
 
+// A WireGuard client whose AllowedIPs do not match the policy's routes.
+struct StaleExport {
+  std::string name;
+  std::vector<std::string> missing;
+  std::vector<std::string> obsolete;
+  GINNEL_FIELDS(name, missing, obsolete)
+};
+
+// How a name from the policy's DNS settings resolves.
+struct NameLookup {
+  std::string name;
+  std::string alias_of;
+  std::vector<std::string> resolvers;  // for a name in a split domain
+  std::vector<std::string> addresses;
+  GINNEL_FIELDS(name, or_null(alias_of), resolvers, addresses)
+};
+
 struct Policy {
   std::string toml;
   std::string id;
@@ -20,8 +37,9 @@ struct Policy {
   std::vector<PolicyRule> own;
   std::vector<std::string> warnings;
   std::string published_in;
+  std::vector<StaleExport> stale_exports;
   GINNEL_FIELDS(toml, or_null(id), or_null(named("signed", signed_at)), trial_left, network, own,
-                warnings, or_null(published_in))
+                warnings, or_null(published_in), omit_empty(stale_exports))
 };
 
 struct PolicyFileRequest {
@@ -48,7 +66,8 @@ struct PolicyDiff {
   std::string diff;
   std::vector<NameApproval> approved;
   std::vector<std::string> warnings;
-  GINNEL_FIELDS(changed, diff, approved, warnings)
+  std::vector<StaleExport> stale_exports;
+  GINNEL_FIELDS(changed, diff, approved, warnings, omit_empty(stale_exports))
 };
 
 struct PolicyChange {
@@ -67,11 +86,25 @@ struct PolicyTestRequest {
 };
 
 struct PolicyVerdict {
-  bool allowed = false;
+  struct Route {
+    std::string gateway;
+    std::string range;
+    std::vector<std::string> via;
+    std::string problem;
+    std::string hint;
+    GINNEL_FIELDS(or_null(gateway), or_null(range), via, or_null(problem), or_null(hint))
+  };
+
+  bool reachable = false;  // the name resolves, there is a route, and the rules allow it
+  bool allowed = false;    // by the rules alone
   std::optional<std::size_t> network_rule;
   std::optional<std::size_t> own_rule;
-  std::optional<std::string> reason;
-  GINNEL_FIELDS(allowed, network_rule, own_rule, reason)
+  std::optional<std::string> reason;  // of a denial, or of an exemption from the rules
+  std::optional<NameLookup> name;
+  std::string name_problem;
+  Route route;
+  GINNEL_FIELDS(reachable, allowed, network_rule, own_rule, reason, omit_null(name),
+                or_null(name_problem), route)
 };
 
 }  // namespace ginnel::doc

@@ -1,0 +1,46 @@
+// Answers whether traffic gets from one principal to another, without sending any. It evaluates the
+// same routes and rules as the nodes on the way, but cannot see their ginnel.toml and their LANs,
+// and assumes that they are online. The cost grows with the number of routers.
+#pragma once
+#include "node/node.h"
+
+namespace ginnel::node {
+
+struct TrafficVerdict {
+  // --- The route
+  std::optional<Id> gateway;    // if the source is a WireGuard client
+  std::optional<Prefix> range;  // if one end is a host behind a router
+  std::vector<Id> routers;      // of `range`
+  std::string route_problem;    // empty if there is a route, or none is needed
+  bool needs_export = false;    // the problem is in a client's AllowedIPs
+
+  // --- The rules
+  std::optional<std::size_t> network_rule, local_rule;  // the first that match, counted from 1
+  std::string exemption;                                // why no rule applies, if that is so
+  std::string denial;                                   // empty if they allow the traffic
+
+  bool is_reachable() const { return route_problem.empty() && denial.empty(); }
+};
+
+// The principals are from AclEnforcer::find_principal(). `service` must be concrete.
+TrafficVerdict check_reachability(const Node& node, acl::Principal from, acl::Principal to,
+                                  const acl::Service& service);
+
+// Returns null unless the principal is one of Node::clients().
+const WgClientList::Client* find_client(const Node& node, const acl::Principal& principal);
+// The ranges that a client's AllowedIPs need for the routes that `policy` assigns to it.
+std::vector<Prefix> assigned_ranges(const Node& node, const acl::NetworkPolicy& policy,
+                                    const acl::Principal& client, const Id& gateway);
+
+// A client whose AllowedIPs do not match its routes.
+struct StaleExport {
+  std::string name;
+  std::vector<Prefix> missing;
+  std::vector<Prefix> obsolete;  // still enter the tunnel, but the policy no longer routes them
+};
+// The clients that need a new export once `after` has replaced `before`. The two may be the same.
+// If there is no record of a client's export, it is assumed to match `before`.
+std::vector<StaleExport> stale_exports(const Node& node, const acl::NetworkPolicy& before,
+                                       const acl::NetworkPolicy& after);
+
+}  // namespace ginnel::node
