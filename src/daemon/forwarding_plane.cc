@@ -24,16 +24,27 @@ Result<std::unique_ptr<ForwardingPlane>, Error> ForwardingPlane::start(
 }
 
 void ForwardingPlane::receive() {
-  for (int i = 0; i < kItemsPerRound; ++i) {
-    auto item = threads_->poll();
-    if (!item) return;
-    dispatch(io::now(), *item);
+  for (std::size_t items = 0; items < kItemsPerRound;) {
+    const auto batch = threads_->control_queue().take();
+    if (batch.empty()) return;
+    const Instant now = io::now();
+    for (const ControlItem* item : batch) dispatch(now, *item);
+    deliver_reports(now);
+    items += batch.size();
   }
 }
 
-void ForwardingPlane::dispatch(Instant now, ControlItem& item) {
+// The node does a session's bookkeeping once for all the reports that it gets together.
+void ForwardingPlane::deliver_reports(Instant now) {
+  if (reports_.empty()) return;
+  control_.handle_reports(now, reports_);
+  reports_.clear();
+}
+
+void ForwardingPlane::dispatch(Instant now, const ControlItem& item) {
+  if (item.kind != ControlItem::Kind::kReceived) deliver_reports(now);  // keeps the order
   switch (item.kind) {
-    case ControlItem::Kind::kReceived: return control_.handle_report(now, item.received());
+    case ControlItem::Kind::kReceived: return reports_.push_back(item.event);
     case ControlItem::Kind::kTunPacket: return node_.handle_tun_packet(now, item.bytes());
     case ControlItem::Kind::kUnrouted: return node_.handle_unrouted_packet(now, item.bytes());
     case ControlItem::Kind::kSendFailed:
@@ -69,6 +80,7 @@ dataplane::ForwardingCounters ForwardingPlane::counters() const {
 void ForwardingPlane::publish() {
   control_.publish(*threads_);
   threads_->collect();
+  threads_->control_queue().trim(io::now());
 }
 
 }  // namespace ginnel::daemon

@@ -2,6 +2,7 @@
 #pragma once
 #include <functional>
 #include <memory>
+#include <vector>
 
 #include "node/forwarding_control.h"
 #include "runtime/engine/forwarder.h"
@@ -12,8 +13,9 @@ namespace ginnel::daemon {
 
 class ForwardingPlane final : public runtime::Forwarder {
  public:
-  // Limit per receive(), so that timers still run during a flood.
-  static constexpr int kItemsPerRound = 512;
+  // receive() takes no further batch after this many items, so that timers still run during a
+  // flood.
+  static constexpr std::size_t kItemsPerRound = 512;
 
   // The arguments must outlive the plane. If `tun` is null, host traffic is not forwarded.
   // Errors: kInternal.
@@ -22,7 +24,7 @@ class ForwardingPlane final : public runtime::Forwarder {
       dataplane::Families families, forwarding::PacketDiverter* diverter);
   ForwardingPlane(const ForwardingPlane&) = delete;
 
-  int fd() const override { return threads_->fd(); }
+  int fd() const override { return threads_->control_queue().fd(); }
   void receive() override;
   bool handle(node::Event& event) override;
   void publish() override;
@@ -34,12 +36,14 @@ class ForwardingPlane final : public runtime::Forwarder {
  private:
   ForwardingPlane(node::Node& node, std::unique_ptr<forwarding::ForwardingThreads> threads)
       : node_(node), control_(node), threads_(std::move(threads)) {}
-  void dispatch(Instant now, forwarding::ControlItem& item);
+  void dispatch(Instant now, const forwarding::ControlItem& item);
+  void deliver_reports(Instant now);
 
   node::Node& node_;
   node::ForwardingControl control_;
   std::unique_ptr<forwarding::ForwardingThreads> threads_;
   std::optional<forwarding::TunBatch> to_tun_;  // unset without a TUN device
+  std::vector<dataplane::RxEvent> reports_;     // collected from the current batch
   std::function<void()> device_gone_;
 };
 

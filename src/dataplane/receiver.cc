@@ -161,6 +161,7 @@ void Receiver::punt_to_control(const RxContext& rx, const Origin& origin, Bytes 
        .from = rx.from,
        .local = rx.local,
        .index = origin.key_pair->local_index(),
+       .peer = origin.peer,
        .deferrable = wire::is_single_frame(wire::FrameType::kHeartbeat, plaintext),
        .received_at = rx.now,
        .bytes = plaintext});
@@ -184,6 +185,7 @@ void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
                          .from = rx.from,
                          .local = rx.local,
                          .index = origin.key_pair->local_index(),
+                         .peer = origin.peer,
                          .confirmed = confirmed,
                          .is_new_source = is_new_source});
 }

@@ -47,10 +47,11 @@ struct RxEvent {
   wireguard::Route from;
   Address local;
   wireguard::ReceiverIndex index;
-  bool confirmed = false;      // first packet with the `next` key pair
-  bool is_new_source = false;  // authenticated, but from or to an unexpected address
-  bool deferrable = false;     // a heartbeat; its ACK reports the delay
-  Instant received_at;         // kFrames only
+  wireguard::PeerHandle peer{};  // kFrames and kSessionUpdate only
+  bool confirmed = false;        // first packet with the `next` key pair
+  bool is_new_source = false;    // authenticated, but from or to an unexpected address
+  bool deferrable = false;       // a heartbeat; its ACK reports the delay
+  Instant received_at;           // kFrames only
   relay::RateUpdate advice;
   Bytes bytes;
 };

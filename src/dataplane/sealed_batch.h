@@ -71,6 +71,8 @@ class SealedBatch {
   std::span<const SealedMessage> messages() const { return messages_; }
   std::size_t bytes() const { return used_; }
   bool empty() const { return messages_.empty(); }
+  // The whole buffer. Its contents do not matter while the batch is empty.
+  Bytes memory() { return buffer_; }
   void clear() {
     messages_.clear();
     used_ = 0;

@@ -66,8 +66,8 @@ PushResult Transmitter::drop_oversized(const Destination& to) {
   return drop(Drop::kTooBig);
 }
 
-PushResult Transmitter::punt_to_control() {
-  return {Outcome::kToControl, {}, std::exchange(next_segment_, 0)};
+PushResult Transmitter::punt_to_control(const Destination& to) {
+  return {Outcome::kToControl, {}, std::exchange(next_segment_, 0), to.peer};
 }
 
 PushResult Transmitter::push(Instant now, const ForwardingTable& table, ConstBytes read,
@@ -90,7 +90,7 @@ PushResult Transmitter::push(Instant now, const ForwardingTable& table, ConstByt
     if (can_send_icmp || !to->supports_frames) return reject(now, *packet, to);
   }
   if (to->slow_path || to->key_pair == nullptr || !to->key_pair->can_send(now)) {
-    return punt_to_control();
+    return punt_to_control(*to);
   }
   return is_too_big ? seal_fragments(now, *packet, *to, batch) : seal(now, *packet, *to, batch);
 }
@@ -125,7 +125,7 @@ PushResult Transmitter::seal(Instant now, const TunPacket& packet, const Destina
                                       std::size_t{wireguard::KeyPair::kReserveMax}});
   if (count == 0) return {Outcome::kFull, {}};
   const auto first = to.key_pair->reserve(count);
-  if (!first) return punt_to_control();
+  if (!first) return punt_to_control(to);
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < count; ++i, ++next_segment_) {
     const std::size_t size = packet.segment_bytes(next_segment_);
@@ -153,7 +153,7 @@ PushResult Transmitter::seal_fragments(Instant now, const TunPacket& packet, con
     if (!parts) return drop_oversized(to);
     if (batch.capacity_for(sealed_bytes(to, to.mtu_bytes)) < parts->size()) break;
     const auto first = to.key_pair->reserve(parts->size());
-    if (!first) return punt_to_control();
+    if (!first) return punt_to_control(to);
     next_fragment_ = (next_fragment_ + kFragmentIdStep) | kFragmentIdBase;
     for (const wire::Fragment& part : *parts) {
       const std::size_t frame =

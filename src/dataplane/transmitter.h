@@ -30,6 +30,7 @@ struct PushResult {
   Outcome outcome = Outcome::kDropped;
   ConstBytes icmp_error;          // virtio header and ICMP packet; valid until the next push
   std::size_t first_segment = 0;  // kToControl: earlier segments are in the batch
+  wireguard::PeerHandle peer{};   // kToControl
 };
 
 class Transmitter {
@@ -39,6 +40,8 @@ class Transmitter {
 
   PushResult push(Instant now, const ForwardingTable& table, ConstBytes read, SealedBatch& batch);
   const DropCounters& drops() const { return drops_; }
+  // Working memory, whose contents do not matter between calls.
+  Bytes scratch() { return scratch_; }
 
  private:
   PushResult seal(Instant now, const TunPacket& packet, const Destination& to, SealedBatch& batch);
@@ -50,7 +53,7 @@ class Transmitter {
   PushResult progress(const TunPacket& packet);
   PushResult drop(Drop reason);
   PushResult drop_oversized(const Destination& to);
-  PushResult punt_to_control();
+  PushResult punt_to_control(const Destination& to);
 
   wireguard::Sender sender_;
   DropCounters drops_;

@@ -43,6 +43,9 @@ class ReceiveBatch {
   explicit ReceiveBatch(std::size_t slots, std::size_t slot_bytes = kUdpBytesMax);
   ReceiveBatch(const ReceiveBatch&) = delete;
 
+  // All slots. Their contents do not matter once the received datagrams have been handled.
+  Bytes memory() { return {memory_.get(), slots_ * slot_bytes_}; }
+
  private:
   friend class UdpSocket;
   Bytes slot(std::size_t i) { return {memory_.get() + i * slot_bytes_, slot_bytes_}; }

@@ -1,139 +1,159 @@
-// A bounded SPSC queue from a dataplane thread to the control thread, with one wakeup per batch.
-// Wakeups for deferrable items are delayed, so that the heartbeats of many nodes share one.
+// Carries batches of packets and reports from the forwarding threads to the control thread.
 //
-// Items own their bytes. Allocates only in the constructor.
+//   producer.push(item, bytes);  // a forwarding thread, for each item
+//   producer.flush(now);         // and after each batch
+//
+//   for (const ControlItem* item : queue.take()) handle(*item);  // the control thread
+//
+// Items are written once, into buffers from the node's pool, and are read in place. Each producer
+// has a subqueue per peer, and take() serves the subqueues in turn. A peer that sends more than the
+// control thread can handle therefore delays and loses only its own packets, and no producer waits.
+// Items stay in order only within a subqueue.
+//
+// A mutex guards the lists. It is taken once per buffer or run of one peer's packets, and is never
+// held while they are copied. Allocates only in the constructor and in add_producer().
 #pragma once
-#include <algorithm>
 #include <array>
 #include <atomic>
+#include <deque>
+#include <mutex>
 #include <optional>
-#include <thread>
+#include <vector>
 
-#include "base/spsc_ring.h"
 #include "dataplane/receiver.h"
-#include "io/clock.h"
 #include "io/udp_batch.h"
 #include "io/wakeup.h"
+#include "runtime/forwarding/buffer_pool.h"
 
 namespace ginnel::forwarding {
 
 // Fits handshakes, frames and path probes. Larger items are dropped and counted.
 inline constexpr std::size_t kItemBytesMax = 2048;
-// How long the wakeup for a deferrable item may be delayed.
+// How long the wakeup for a deferrable item may be delayed, so that the heartbeats of many nodes
+// share one.
 inline constexpr Nanoseconds kWakeupDelayMax = 100ms;
-
-// Initializes and copies only the bytes in use.
-class ItemBytes {
- public:
-  ItemBytes() = default;
-  ItemBytes(const ItemBytes& other) { assign(other.bytes()); }
-  ItemBytes& operator=(const ItemBytes& other) {
-    if (this != &other) assign(other.bytes());
-    return *this;
-  }
-  // `bytes` must not be longer than kItemBytesMax.
-  void assign(ConstBytes bytes) {
-    size_ = bytes.size();
-    dataplane::copy_bytes(bytes, memory_);
-  }
-  Bytes bytes() { return Bytes(memory_).first(size_); }
-  ConstBytes bytes() const { return ConstBytes(memory_).first(size_); }
-
- private:
-  std::size_t size_ = 0;
-  std::array<std::byte, kItemBytesMax> memory_;
-};
+// How long a buffer must have been unused before its memory is returned to the kernel.
+inline constexpr Nanoseconds kTrimDelay = 2s;
 
 struct ControlItem {
   enum class Kind : std::uint8_t {
     kReceived,         // see `event`; inject() a kUnknownIndex once its index is published
-    kTunPacket,        // an inner packet for the slow path, or an ICMP error
+    kTunPacket,        // an inner packet for the slow path to `event.peer`, or an ICMP error
     kUnrouted,         // see dataplane::Outcome::kUnrouted
     kDeviceGone,       // the TUN device was deleted; reported once
     kSendFailed,       // see `failure`
     kPortUnreachable,  // an ICMP error for `failure.to`; the bytes are its quote
   };
   Kind kind = Kind::kReceived;
-  dataplane::RxEvent event;  // use received() to get its bytes
-  io::SendFailure failure;
-  ItemBytes storage;
+  dataplane::RxEvent event{};
+  io::SendFailure failure{};
 
-  Bytes bytes() { return storage.bytes(); }
-  // The result points to the bytes of this item.
-  dataplane::RxEvent received() {
-    dataplane::RxEvent out = event;
-    out.bytes = bytes();
-    return out;
-  }
+  Bytes bytes() const { return event.bytes; }
 };
 
 class ControlQueue {
+  struct Buffer;
+  struct Subqueue {
+    Buffer* front = nullptr;
+    Buffer* back = nullptr;
+    std::size_t buffers = 0;
+    bool is_ready = false;  // has committed items, and is on the ready list
+    Subqueue* next_ready = nullptr;
+  };
+
  public:
-  // `wakeup` outlives the queue.
-  ControlQueue(std::size_t items_max, const io::Wakeup& wakeup)
-      : ring_(items_max), wakeup_(wakeup) {}
+  // 16 MiB for all threads together. One peer can get 10 MiB, which holds a whole TCP window of
+  // Linux's default size, or what arrives at 1 Gbit/s while the control thread pauses for 70 ms.
+  static constexpr std::size_t kBuffers = 1024;
+  // Only an empty subqueue, or a report that is not repeated, may take one of the last buffers.
+  static constexpr std::size_t kReservedBuffers = 64;
+  // The limit for a subqueue that does not belong to authenticated peers.
+  static constexpr std::size_t kSharedSubqueueBuffersMax = 64;
+  // A batch is about as large as a GSO packet.
+  static constexpr std::size_t kBatchBuffersMax = 5;
+  // Peers whose handles are equal modulo this number share a subqueue.
+  static constexpr std::size_t kPeerSubqueues = 64;
 
-  // Producer only. Copies `bytes` into the item, or counts a drop. Unauthenticated items may fill
-  // only 3/4 of the queue, so a handshake flood cannot displace a key confirmation, which is
-  // reported only once.
-  bool push(ControlItem& item, ConstBytes bytes) {
-    if (bytes.size() > kItemBytesMax) return drop();
-    using EventKind = dataplane::RxEvent::Kind;
-    const bool is_unauthenticated =
-        item.kind == ControlItem::Kind::kPortUnreachable ||
-        (item.kind == ControlItem::Kind::kReceived &&
-         (item.event.kind == EventKind::kDatagram || item.event.kind == EventKind::kUnknownIndex));
-    if (is_unauthenticated && ring_.free_slots() <= ring_.capacity() / 4) return drop();
-    item.storage.assign(bytes);
-    const bool deferrable = item.event.deferrable;
-    const Instant due = deferrable ? item.event.received_at + kWakeupDelayMax : Instant{};
-    if (!ring_.push(std::move(item))) return drop();
-    if (!due_ || due < *due_) due_ = due;
-    return true;
-  }
-  bool is_full() const { return ring_.free_slots() == 0; }
-  // Wakes the control thread and waits up to `timeout` for space. Total waiting is capped at 10% of
-  // the time, so a flood cannot stall the producer.
-  void wait_for_space(Nanoseconds timeout) {
-    for (Instant now = io::now();
-         is_full() && wait_budget_full_at_ < now + kWaitCostFactor * timeout;) {
-      wake(now);
-      std::this_thread::sleep_for(kSleepInterval);
-      const Instant before = std::exchange(now, io::now());
-      const Nanoseconds waited = std::min(now - before, timeout);  // ignore suspend time
-      wait_budget_full_at_ =
-          std::max(wait_budget_full_at_ + waited, now) + kWaitCostFactor * waited;
-    }
-  }
-  // Call after each batch.
-  void wake(Instant now) {
-    if (!due_ || now < *due_) return;
-    wakeup_.notify();
-    due_.reset();
-  }
-  // When wake() is next due, even without further pushes.
-  std::optional<Instant> next_wake() const { return due_; }
+  // The end of the queue that belongs to one forwarding thread. Not thread-safe.
+  class Producer {
+   public:
+    explicit Producer(ControlQueue& queue) : queue_(queue) {}
+    Producer(const Producer&) = delete;
 
-  // Consumer only.
-  std::optional<ControlItem> pop() { return ring_.pop(); }
-  bool empty() const { return ring_.empty(); }
-  // Thread-safe.
+    // Adds an item, and returns its `size` bytes, which must be filled before the next call.
+    // Counts a drop and returns nullopt if the item is too large or its subqueue may not grow.
+    std::optional<Bytes> append(const ControlItem& item, std::size_t size);
+    // Like append(), but copies `bytes`.
+    bool push(const ControlItem& item, ConstBytes bytes = {});
+    // Hands the items over, and wakes the control thread unless all of them can still wait.
+    void flush(Instant now);
+    // When flush() is next due, even without further items.
+    std::optional<Instant> next_wake() const { return wake_at_; }
+
+   private:
+    static constexpr std::size_t kRelaySubqueues = 8;
+    struct Placement {
+      Subqueue& subqueue;
+      std::size_t buffers_max = kBuffers;
+      bool may_use_reserve = false;
+    };
+
+    Placement classify(const ControlItem& item);
+    bool open(const Placement& placement, std::size_t record_bytes);
+    void commit();
+
+    ControlQueue& queue_;
+    // The queue's mutex guards the subqueues.
+    std::array<Subqueue, kPeerSubqueues> peers_;
+    std::array<Subqueue, kRelaySubqueues> relayed_;  // by destination
+    Subqueue unverified_;                            // has passed no authentication or ACL
+    Subqueue notices_;                               // from this host
+    // The buffer that is being filled is the last of `open_subqueue_`. Both are null if none is.
+    Subqueue* open_subqueue_ = nullptr;
+    Buffer* open_buffer_ = nullptr;
+    std::size_t written_ = 0;  // offset in `open_buffer_`
+    std::optional<Instant> wake_at_;
+  };
+
+  explicit ControlQueue(io::Wakeup wakeup);
+  ControlQueue(const ControlQueue&) = delete;
+
+  // The remaining methods are for the control thread. A producer lives as long as the queue.
+  Producer& add_producer() { return producers_.emplace_back(*this); }
+
+  // Readable when take() may return items.
+  int fd() const { return wakeup_.fd(); }
+  // Returns the next batch, which is from one subqueue and is valid until the next call. After an
+  // empty one, fd() becomes readable with the next item.
+  std::span<const ControlItem* const> take();
+  // Returns unused buffers to the kernel. Call often; it acts once per kTrimDelay.
+  void trim(Instant now);
+
+  // Counts items, so each segment of a GSO packet is one.
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
+  // An upper bound on the memory that the buffers occupy.
+  std::size_t resident_bytes() const;
 
  private:
-  static constexpr int kWaitCostFactor = 10;
-  static constexpr Nanoseconds kSleepInterval = 100us;
+  bool take_records();
+  // These require the mutex.
+  bool grow(Subqueue& subqueue, bool may_use_reserve);
+  void mark_ready(Subqueue& subqueue);
 
-  bool drop() {
-    dropped_.store(dropped_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
-    return false;
-  }
-
-  SpscRing<ControlItem> ring_;
-  const io::Wakeup& wakeup_;
-  std::optional<Instant> due_;  // producer only; next wakeup
-  Instant wait_budget_full_at_{};
+  io::Wakeup wakeup_;
+  std::deque<Producer> producers_;
   std::atomic<std::uint64_t> dropped_{0};
+
+  mutable std::mutex mutex_;
+  BufferPool pool_{kBuffers};
+  Subqueue* first_ready_ = nullptr;
+  Subqueue* last_ready_ = nullptr;
+
+  // Control thread only.
+  std::vector<Bytes> records_;     // the current batch, with one entry per buffer
+  std::vector<Buffer*> finished_;  // its buffers that have left their subqueue
+  std::vector<const ControlItem*> batch_;
+  Instant trim_at_;
 };
 
 }  // namespace ginnel::forwarding

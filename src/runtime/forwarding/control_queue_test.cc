@@ -3,105 +3,176 @@
 #include <gtest/gtest.h>
 #include <poll.h>
 
+#include <cstring>
+#include <thread>
+
+#include "base/rng.h"
+#include "crypto/testing/allocations.h"
+
 namespace ginnel::forwarding {
 namespace {
 
-constexpr std::size_t kCapacity = 64;
-
 using EventKind = dataplane::RxEvent::Kind;
 
-bool push(ControlQueue& queue, EventKind kind) {
-  ControlItem item;
-  item.event.kind = kind;
-  return queue.push(item, {});
-}
-std::size_t fill(ControlQueue& queue, EventKind kind) {
-  std::size_t pushed = 0;
-  while (push(queue, kind)) ++pushed;
-  return pushed;
-}
-
-TEST(ControlQueue, ReservesSpaceForAuthenticatedItems) {
-  for (const auto kind : {EventKind::kDatagram, EventKind::kUnknownIndex}) {
-    const auto wakeup = io::Wakeup::make().value();
-    ControlQueue queue(kCapacity, wakeup);
-    EXPECT_EQ(fill(queue, kind), kCapacity * 3 / 4);
-    EXPECT_EQ(queue.dropped(), 1u);
-    EXPECT_EQ(fill(queue, EventKind::kSessionUpdate), kCapacity / 4);
+struct ControlQueueTest : ::testing::Test {
+  static ControlItem from_peer(std::uint32_t peer, EventKind kind = EventKind::kFrames) {
+    return {.event = {.kind = kind, .peer = wireguard::PeerHandle(peer)}};
   }
-}
-
-TEST(ControlQueue, AuthenticatedItemsCanFillQueue) {
-  const auto wakeup = io::Wakeup::make().value();
-  ControlQueue queue(kCapacity, wakeup);
-  EXPECT_EQ(fill(queue, EventKind::kFrames), kCapacity);
-}
-
-// Consumes a pending wakeup.
-bool is_woken(const io::Wakeup& wakeup) {
-  pollfd ready{wakeup.fd(), POLLIN, 0};
-  const bool out = ::poll(&ready, 1, 0) == 1;
-  if (out) wakeup.acknowledge();
-  return out;
-}
-
-TEST(ControlQueue, BurstWaitsForConsumer) {
-  const auto wakeup = io::Wakeup::make().value();
-  ControlQueue queue(kCapacity, wakeup);
-  const std::jthread control([&](const std::stop_token& stop) {
-    for (; !stop.stop_requested(); std::this_thread::sleep_for(1ms)) {
-      for (bool more = is_woken(wakeup); more;) more = queue.pop().has_value();
+  // Pushes full-sized packets until one is dropped, and returns the bytes that were accepted.
+  std::size_t fill(const ControlItem& item) {
+    std::size_t bytes = 0;
+    while (producer.push(item, packet)) bytes += packet.size();
+    producer.flush({});
+    return bytes;
+  }
+  void drain() {
+    while (!queue.take().empty()) {
     }
-  });
-  for (std::size_t i = 0; i < 5 * kCapacity; ++i) {
-    queue.wait_for_space(20s);
-    ASSERT_TRUE(push(queue, EventKind::kFrames));
+  }
+  bool push_heartbeat(Instant at) {
+    return producer.push(
+        {.event = {.kind = EventKind::kFrames, .deferrable = true, .received_at = at}});
+  }
+  bool is_woken(int timeout_ms = 0) const {
+    pollfd ready{queue.fd(), POLLIN, 0};
+    return ::poll(&ready, 1, timeout_ms) == 1;
+  }
+
+  ControlQueue queue{io::Wakeup::make().value()};
+  ControlQueue::Producer& producer = queue.add_producer();
+  const ByteVector packet = ByteVector(1400);
+};
+
+TEST_F(ControlQueueTest, HoldsATcpWindowWithoutAllocating) {
+  const auto before = ginnel::testing::allocations();
+  const std::size_t bytes = fill(from_peer(1));
+  drain();
+  EXPECT_EQ(ginnel::testing::allocations(), before);
+  EXPECT_GT(bytes, 8u << 20);
+  EXPECT_EQ(queue.dropped(), 1u);
+  EXPECT_EQ(fill(from_peer(1)), bytes);
+}
+
+// A flush per packet must not cost a buffer per packet.
+TEST_F(ControlQueueTest, LonePacketsShareBuffersAndLeaveAsOneBatch) {
+  for (int i = 0; i < 40; ++i) {
+    for (const std::uint32_t peer : {1u, 2u}) ASSERT_TRUE(producer.push(from_peer(peer), packet));
+    producer.flush({});
+  }
+  EXPECT_EQ(queue.take().size(), 40u);
+  EXPECT_EQ(queue.take().size(), 40u);
+  EXPECT_TRUE(queue.take().empty());
+}
+
+TEST_F(ControlQueueTest, FloodsNeitherDisplaceNorDelayAnotherPeer) {
+  constexpr std::uint32_t kFlooding = 20;
+  for (std::uint32_t peer = 1; peer <= kFlooding; ++peer) fill(from_peer(peer));
+  fill(from_peer(0, EventKind::kDatagram));
+  EXPECT_LE(queue.resident_bytes(), 16u << 20);
+  ASSERT_TRUE(producer.push(from_peer(kFlooding + 1), packet));
+  producer.flush({});
+  std::size_t batches_before = 0;
+  while (queue.take().front()->event.peer.value() != kFlooding + 1) ++batches_before;
+  EXPECT_LE(batches_before, kFlooding + 1);
+}
+
+TEST_F(ControlQueueTest, UnverifiedPacketsShareOneMebibyte) {
+  EXPECT_GT(fill(from_peer(1, EventKind::kDatagram)), 0u);
+  EXPECT_EQ(fill(from_peer(2, EventKind::kUnknownIndex)), 0u);
+  EXPECT_EQ(fill({.kind = ControlItem::Kind::kUnrouted}), 0u);
+  EXPECT_EQ(fill({.kind = ControlItem::Kind::kPortUnreachable}), 0u);
+  EXPECT_LE(queue.resident_bytes(), 1u << 20);
+}
+
+TEST_F(ControlQueueTest, KeyConfirmationSurvivesItsPeersFlood) {
+  while (producer.push(from_peer(1))) {
+  }
+  EXPECT_TRUE(producer.push(from_peer(1, EventKind::kSessionUpdate)));
+}
+
+TEST_F(ControlQueueTest, DropsOversizedItem) {
+  EXPECT_TRUE(producer.append(from_peer(1), kItemBytesMax));
+  EXPECT_FALSE(producer.append(from_peer(1), kItemBytesMax + 1));
+  EXPECT_EQ(queue.dropped(), 1u);
+}
+
+TEST_F(ControlQueueTest, MemoryFollowsTheLoad) {
+  EXPECT_EQ(queue.resident_bytes(), 0u);
+  const std::size_t bytes = fill(from_peer(1));
+  drain();
+  queue.trim(Instant{});
+  queue.trim(Instant{} + kTrimDelay / 2);
+  EXPECT_GE(queue.resident_bytes(), bytes);
+  queue.trim(Instant{} + kTrimDelay);
+  EXPECT_EQ(queue.resident_bytes(), 0u);
+}
+
+// The consumer runs only when it is woken, so a lost wakeup fails this test too.
+TEST_F(ControlQueueTest, EveryItemArrivesIntactAndInOrderOrIsCounted) {
+  constexpr std::uint32_t kThreads = 3;
+  constexpr std::uint32_t kPeersPerThread = 4;
+  constexpr std::uint32_t kItems = 20'000;
+  const auto produce = [](ControlQueue::Producer& own, std::uint32_t thread) {
+    Rng rng = Rng::from_seed(thread);
+    ControlItem item = from_peer(thread * kPeersPerThread);
+    for (std::uint32_t number = 1; number <= kItems; ++number) {
+      if (rng.below(10) == 0)
+        item = from_peer(thread * kPeersPerThread +
+                         static_cast<std::uint32_t>(rng.below(kPeersPerThread)));
+      item.event.index = wireguard::ReceiverIndex(number);
+      if (const auto bytes = own.append(item, rng.below(kItemBytesMax + 1)))
+        std::memset(bytes->data(), static_cast<char>(number), bytes->size());
+      if (rng.below(20) == 0) own.flush({});
+    }
+    own.flush({});
+  };
+  std::vector<std::jthread> threads;
+  for (std::uint32_t i = 0; i < kThreads; ++i)
+    threads.emplace_back(produce, std::ref(queue.add_producer()), i);
+
+  std::array<std::uint32_t, kThreads * kPeersPerThread> last{};
+  Instant now;
+  for (std::size_t taken = 0; taken + queue.dropped() < kThreads * kItems;) {
+    // The last items may be dropped, which wakes nobody.
+    if (!is_woken(10'000)) {
+      ASSERT_EQ(taken + queue.dropped(), kThreads * kItems);
+    }
+    const auto batch = queue.take();
+    queue.trim(now = now + kTrimDelay);
+    for (const ControlItem* item : batch) {
+      const std::uint32_t number = item->event.index.value();
+      ASSERT_GT(number, std::exchange(last.at(item->event.peer.value()), number));
+      ASSERT_EQ(as_string_view(item->bytes()),
+                std::string(item->bytes().size(), static_cast<char>(number)));
+    }
+    taken += batch.size();
   }
 }
 
-// This would take hours if the producer waited for each item.
-TEST(ControlQueue, DropsFloodIfConsumerStalls) {
-  const auto wakeup = io::Wakeup::make().value();
-  ControlQueue queue(kCapacity, wakeup);
-  fill(queue, EventKind::kFrames);
-  for (int i = 0; i < 200'000; ++i) {
-    queue.wait_for_space(50ms);
-    ASSERT_FALSE(push(queue, EventKind::kFrames));
-  }
-}
-
-bool push_heartbeat(ControlQueue& queue, Instant at) {
-  ControlItem item;
-  item.event = {.kind = EventKind::kFrames, .deferrable = true, .received_at = at};
-  return queue.push(item, {});
-}
-
-TEST(ControlQueue, CoalescesHeartbeatWakeups) {
-  const auto wakeup = io::Wakeup::make().value();
-  ControlQueue queue(kCapacity, wakeup);
+TEST_F(ControlQueueTest, CoalescesHeartbeatWakeups) {
   const Instant first{1'000'000'000};
-  EXPECT_FALSE(queue.next_wake());
+  EXPECT_FALSE(producer.next_wake());
   for (const auto delay : {0ms, 20ms, 49ms}) {
-    EXPECT_TRUE(push_heartbeat(queue, first + delay));
-    queue.wake(first + delay);
-    EXPECT_FALSE(is_woken(wakeup));
+    EXPECT_TRUE(push_heartbeat(first + delay));
+    producer.flush(first + delay);
+    EXPECT_FALSE(is_woken());
   }
-  EXPECT_EQ(queue.next_wake(), first + kWakeupDelayMax);
-  queue.wake(first + kWakeupDelayMax);
-  EXPECT_TRUE(is_woken(wakeup));
-  EXPECT_FALSE(queue.next_wake());
+  EXPECT_EQ(producer.next_wake(), first + kWakeupDelayMax);
+  producer.flush(first + kWakeupDelayMax);
+  EXPECT_TRUE(is_woken());
+  EXPECT_FALSE(producer.next_wake());
 }
 
-TEST(ControlQueue, UrgentItemFlushesDeferredOnes) {
-  const auto wakeup = io::Wakeup::make().value();
-  ControlQueue queue(kCapacity, wakeup);
+TEST_F(ControlQueueTest, UrgentItemFlushesDeferredOnes) {
   const Instant now{1'000'000'000};
-  EXPECT_TRUE(push_heartbeat(queue, now));
-  EXPECT_TRUE(push(queue, EventKind::kSessionUpdate));
-  EXPECT_TRUE(push_heartbeat(queue, now));
-  queue.wake(now);
-  EXPECT_TRUE(is_woken(wakeup));
-  EXPECT_FALSE(queue.next_wake());
+  EXPECT_TRUE(push_heartbeat(now));
+  EXPECT_TRUE(producer.push(from_peer(1, EventKind::kSessionUpdate)));
+  EXPECT_TRUE(push_heartbeat(now));
+  producer.flush(now);
+  EXPECT_TRUE(is_woken());
+  EXPECT_FALSE(producer.next_wake());
+  drain();
+  EXPECT_FALSE(is_woken());
 }
 
 }  // namespace

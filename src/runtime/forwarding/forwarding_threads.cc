@@ -47,7 +47,7 @@ Result<std::unique_ptr<ForwardingThreads>, Error> ForwardingThreads::start(
 
 ForwardingThreads::ForwardingThreads(const ForwardingOptions& options, io::Wakeup control_wakeup)
     : options_(options),
-      control_wakeup_(std::move(control_wakeup)),
+      to_control_(std::move(control_wakeup)),
       relay_(options.relay_capacity, options.relay_rate) {}
 
 Result<void, Error> ForwardingThreads::add_receiver(io::UdpSocket& socket, const io::Tun* tun) {
@@ -56,7 +56,7 @@ Result<void, Error> ForwardingThreads::add_receiver(io::UdpSocket& socket, const
   const std::size_t queue = receivers_.size();
   auto& worker = receivers_.emplace_back(Worker<ReceiveLoop>{*std::move(wakeup)});
   worker.loop = std::make_unique<ReceiveLoop>(ReceiveLoop::Dependencies{
-      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), add_control_queue(),
+      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), to_control_.add_producer(),
       worker.wakeup, stop_, queue, relay_, options_.families, options_.diverter});
   start_worker(worker, "ginnel-rx" + std::to_string(queue));
   return {};
@@ -68,14 +68,10 @@ Result<void, Error> ForwardingThreads::add_transmitter(io::UdpSocket& socket, co
   const std::size_t queue = transmitters_.size();
   auto& worker = transmitters_.emplace_back(Worker<TransmitLoop>{*std::move(wakeup)});
   worker.loop = std::make_unique<TransmitLoop>(TransmitLoop::Dependencies{
-      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), add_control_queue(),
+      socket, options_.tcp, options_.punched, tun, tables_.add_reader(), to_control_.add_producer(),
       worker.wakeup, stop_, queue, options_.diverter});
   start_worker(worker, "ginnel-tx" + std::to_string(queue));
   return {};
-}
-
-ControlQueue& ForwardingThreads::add_control_queue() {
-  return to_control_.emplace_back(options_.items_max, control_wakeup_);
 }
 
 ForwardingThreads::~ForwardingThreads() { stop(); }
@@ -100,20 +96,6 @@ std::size_t ForwardingThreads::collect() {
   return tables_.retired();
 }
 
-std::optional<ControlItem> ForwardingThreads::poll() {
-  if (std::ranges::all_of(to_control_, &ControlQueue::empty)) {
-    // Clear the wakeup before rechecking, so that a concurrent push is not missed.
-    control_wakeup_.acknowledge();
-    if (std::ranges::all_of(to_control_, &ControlQueue::empty)) return std::nullopt;
-    control_wakeup_.notify();  // more items may follow
-  }
-  // Alternate between queues so that a network flood cannot starve local packets.
-  do {
-    last_polled_ = (last_polled_ + 1) % to_control_.size();
-  } while (to_control_[last_polled_].empty());
-  return to_control_[last_polled_].pop();
-}
-
 bool ForwardingThreads::inject(const dataplane::RxEvent& packet) {
   const bool queued = receivers_.front().loop->inject(packet);
   receivers_.front().wakeup.notify();
@@ -127,7 +109,7 @@ ForwardingCounters ForwardingThreads::counters() const {
     out.tun_write_drops += worker.loop->tun_write_drops();
   }
   for (const auto& worker : transmitters_) add_drops(*worker.loop, out);
-  for (const ControlQueue& queue : to_control_) out.items_dropped += queue.dropped();
+  out.items_dropped = to_control_.dropped();
   out.relayed_bytes = relay_.forwarded_bytes();
   return out;
 }

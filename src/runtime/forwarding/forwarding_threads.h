@@ -27,8 +27,6 @@ struct ForwardingOptions {
   std::size_t relay_capacity = 0;                // 0 unless this node is a hub
   std::uint64_t relay_rate = relay::kUnlimited;  // bytes per second
   dataplane::Families families = {};
-  // Capacity of each thread's control queue. Excess items are dropped.
-  std::size_t items_max = 1024;
   tcp_transport::TcpConnectionPool* tcp = nullptr;  // must outlive the threads
   io::PunchedSockets* punched = nullptr;            // likewise
   PacketDiverter* diverter = nullptr;               // likewise
@@ -51,7 +49,7 @@ class ForwardingThreads {
   ForwardingThreads(const ForwardingThreads&) = delete;
   // Stops and joins the threads.
   ~ForwardingThreads();
-  // Stops and joins the threads. Items that wait in the queues can still be polled.
+  // Stops and joins the threads. Items that wait in the control queue can still be taken.
   void stop();
 
   // Replaces the table, retires the old one and calls collect().
@@ -61,10 +59,8 @@ class ForwardingThreads {
   // Frees unused retired objects and returns how many remain. Call periodically.
   std::size_t collect();
 
-  // Readable when poll() may return an item.
-  int fd() const { return control_wakeup_.fd(); }
-  // After nullopt, fd() becomes readable with the next item.
-  std::optional<ControlItem> poll();
+  // The packets and reports for the control thread.
+  ControlQueue& control_queue() { return to_control_; }
 
   void change_relay(const dataplane::RelayChange& change) { relay_.apply(change); }
   // Returns a kUnknownIndex item to a receive thread, after the table with its index was
@@ -84,18 +80,15 @@ class ForwardingThreads {
   ForwardingThreads(const ForwardingOptions& options, io::Wakeup control_wakeup);
   Result<void, Error> add_receiver(io::UdpSocket& socket, const io::Tun* tun);
   Result<void, Error> add_transmitter(io::UdpSocket& socket, const io::Tun& tun);
-  ControlQueue& add_control_queue();
 
   ForwardingOptions options_;
-  io::Wakeup control_wakeup_;
+  ControlQueue to_control_;
   std::atomic<bool> stop_{false};
   Tables tables_;
   dataplane::SharedRelay relay_;
   // Deques, because running threads refer to their elements.
-  std::deque<ControlQueue> to_control_;
   std::deque<Worker<ReceiveLoop>> receivers_;
   std::deque<Worker<TransmitLoop>> transmitters_;
-  std::size_t last_polled_ = 0;  // index into to_control_
 };
 
 }  // namespace ginnel::forwarding

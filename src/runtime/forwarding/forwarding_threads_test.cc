@@ -62,11 +62,19 @@ struct Side {
   std::unique_ptr<io::Tun> tun;
   std::unique_ptr<ForwardingThreads> threads;
   std::vector<ControlItem> items;
+  std::deque<ByteVector> item_bytes;
 
   void poll(int timeout_ms) {
-    pollfd ready{threads->fd(), POLLIN, 0};
+    pollfd ready{threads->control_queue().fd(), POLLIN, 0};
     if (::poll(&ready, 1, timeout_ms) != 1) return;
-    while (auto item = threads->poll()) items.push_back(*item);
+    while (take_batch()) {
+    }
+  }
+  bool take_batch() {
+    const auto batch = threads->control_queue().take();
+    for (const ControlItem* item : batch)
+      items.emplace_back(*item).event.bytes = item_bytes.emplace_back(to_vector(item->bytes()));
+    return !batch.empty();
   }
   template <class Predicate>
   ControlItem* wait_until(Predicate&& matches) {
@@ -86,7 +94,7 @@ struct Side {
     ControlItem* const item = wait_until([kind](const ControlItem& entry) {
       return entry.kind == ControlItem::Kind::kReceived && entry.event.kind == kind;
     });
-    return item ? std::optional(item->received()) : std::nullopt;
+    return item ? std::optional(item->event) : std::nullopt;
   }
 };
 
@@ -556,11 +564,11 @@ TEST(ForwardingThreads, PuntsPacketWithoutKeyPair) {
     ASSERT_EQ(::sendto(fd.get(), "hello", 5, 0, &name.any, size), 5);
     const ControlItem* item = world.sides[1].wait_for(ControlItem::Kind::kTunPacket);
     ASSERT_NE(item, nullptr);
-    ControlItem copy = *item;
-    const auto ip = dataplane::IpPacket::parse(copy.bytes());
+    EXPECT_EQ(item->event.peer, kPeer);
+    const auto ip = dataplane::IpPacket::parse(item->bytes());
     ASSERT_TRUE(ip);
     EXPECT_EQ(ip->destination, overlay(0, true));
-    EXPECT_EQ(as_string_view(copy.bytes().last(5)), "hello");
+    EXPECT_EQ(as_string_view(item->bytes().last(5)), "hello");
   });
 }
 
@@ -584,8 +592,37 @@ TEST(ForwardingThreads, NetworkFloodDoesNotStarveTunPackets) {
     const socklen_t size = make_sockaddr({overlay(0, true), 9}, name);
     ASSERT_EQ(::sendto(fd.get(), "hello", 5, 0, &name.any, size), 5);
     const Instant end = io::now() + std::chrono::milliseconds(kTimeoutMs);
-    for (; threads.poll().value().kind != ControlItem::Kind::kTunPacket; flood())
+    for (; threads.control_queue().take().front()->kind != ControlItem::Kind::kTunPacket; flood())
       ASSERT_LT(io::now(), end);
+  });
+}
+
+// The control thread takes nothing here, so the queue overflows in the middle of a GSO packet.
+TEST(ForwardingThreads, EverySegmentIsQueuedOrCounted) {
+  IN_WORLD({}, {
+    world.publish({});
+    Side& side = world.sides[1];
+    if (!side.tun->offloads().udp) GTEST_SKIP() << "the TUN device has no UDP segmentation";
+    const auto socket = std::move(io::UdpSocket::open({.bind = {overlay(1, true), 0}}).value());
+    constexpr std::size_t kSegments = 47;
+    constexpr std::size_t kSegmentBytes = 1300;
+    const ByteVector payload(kSegments * kSegmentBytes);
+    std::size_t sent = 0;
+    // Fewer packets than the device's own queue holds, but more bytes than the whole pool.
+    for (int i = 0; i < 300; ++i, sent += kSegments) {
+      io::SendBatch batch(1);
+      batch.add({.to = {overlay(0, true), 9}, .bytes = payload, .segment_size = kSegmentBytes});
+      ASSERT_TRUE(eventually([&] { return !socket->send(batch).would_block; }));
+    }
+    const auto dropped = [&] { return side.threads->counters().items_dropped; };
+    ASSERT_TRUE(eventually([&] { return dropped() > 0; }));
+    const auto queued = [&] {
+      side.poll(0);
+      return static_cast<std::size_t>(
+          std::ranges::count(side.items, ControlItem::Kind::kTunPacket, &ControlItem::kind));
+    };
+    EXPECT_TRUE(eventually([&] { return queued() + dropped() == sent; }));
+    EXPECT_GT(queued() * kSegmentBytes, 4u << 20);  // the default limit of a TCP window
   });
 }
 
@@ -736,6 +773,7 @@ TEST_F(ReceiveOnly, DecryptsReinjectedPacket) {
   const auto frames = side.wait_for(RxKind::kFrames);
   ASSERT_TRUE(frames);
   EXPECT_EQ(to_hex(frames->bytes), "08010055");
+  EXPECT_EQ(frames->peer, kPeer);
   const auto update = side.wait_for(RxKind::kSessionUpdate);
   ASSERT_TRUE(update);
   EXPECT_TRUE(update->confirmed);
@@ -744,9 +782,8 @@ TEST_F(ReceiveOnly, DecryptsReinjectedPacket) {
 
 TEST_F(ReceiveOnly, CountsQueueOverflow) {
   const ByteVector datagram = *from_hex("01000000");
-  for (int i = 0; i < 3000; ++i) send(datagram);
   const Instant end = io::now() + std::chrono::milliseconds(kTimeoutMs);
-  while (side.threads->counters().items_dropped == 0 && io::now() < end) std::this_thread::yield();
+  while (side.threads->counters().items_dropped == 0 && io::now() < end) send(datagram);
   EXPECT_GT(side.threads->counters().items_dropped, 0u);
 }
 

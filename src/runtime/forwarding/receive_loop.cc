@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "base/timers.h"
 #include "io/clock.h"
+#include "io/linux/pages.h"
 #include "runtime/tcp_transport/connection_pool.h"
 
 namespace ginnel::forwarding {
@@ -28,11 +30,7 @@ void ReceiveLoop::run() {
 }
 
 bool ReceiveLoop::inject(const dataplane::RxEvent& packet) {
-  ControlItem item;
-  if (packet.bytes.size() > kItemBytesMax) return false;
-  item.event = packet;
-  item.storage.assign(packet.bytes);
-  return injected_.push(std::move(item));
+  return injected_.push({packet.from, packet.local, to_vector(packet.bytes)});
 }
 
 // Returns true if more input is likely. A lone packet is seldom followed by another.
@@ -51,15 +49,19 @@ std::size_t ReceiveLoop::process(Instant now, PathId path, std::span<const io::R
   // Load the table after receiving, so that it is at least as new as the packets.
   const dataplane::ForwardingTable& table = *deps_.tables.enter();
   std::size_t bytes = 0;
+  std::size_t total_bytes = 0;
   for (const io::Received& entry : received) {
     handle(now, table, {entry.from, entry.local, entry.bytes, entry.segment_size, path});
     bytes += entry.bytes.size();
+    total_bytes += entry.bytes.size();
     if (bytes < kFlushBytes) continue;
     flush(now);
     bytes = 0;
   }
   flush(now);
   deps_.tables.leave();
+  // Each entry has a slot of its own, however short it is.
+  trim_timer_.record_batch(now, received.size() > 1 ? io::kUdpBytesMax : total_bytes);
   return received.size();
 }
 
@@ -67,8 +69,7 @@ void ReceiveLoop::drain_injected(Instant now) {
   while (auto item = injected_.pop()) {
     // The required table was published before inject().
     const dataplane::ForwardingTable& table = *deps_.tables.enter();
-    const dataplane::RxEvent packet = item->received();
-    receiver_.handle_unwrapped(now, table, packet.from, packet.local, packet.bytes, out_);
+    receiver_.handle_unwrapped(now, table, item->from, item->local, item->bytes, out_);
     flush(now);  // before the item is destroyed
   }
 }
@@ -85,21 +86,11 @@ void ReceiveLoop::flush(Instant now) {
   write_tun();
   for (const dataplane::SealedMessage& relayed : out_.relayed) sender_.add(relayed);
   sender_.flush();
-  for (const dataplane::RxEvent& entry : out_.control) {
-    // After a pause, the socket holds more than the queue does. Other peers wait too, so be brief.
-    constexpr Nanoseconds kFrameTimeout = 10ms;
-    if (entry.kind == dataplane::RxEvent::Kind::kFrames && deps_.control.is_full())
-      deps_.control.wait_for_space(kFrameTimeout);
-    ControlItem item;
-    item.event = entry;
-    deps_.control.push(item, entry.bytes);
-  }
-  if (!out_.icmp_error.empty()) {
-    ControlItem item;
-    item.kind = ControlItem::Kind::kTunPacket;
-    deps_.control.push(item, out_.icmp_error);
-  }
-  deps_.control.wake(now);
+  for (const dataplane::RxEvent& entry : out_.control)
+    deps_.control.push({.event = entry}, entry.bytes);
+  if (!out_.icmp_error.empty())
+    deps_.control.push({.kind = ControlItem::Kind::kTunPacket}, out_.icmp_error);
+  deps_.control.flush(now);
   out_.clear();
 }
 
@@ -115,13 +106,14 @@ void ReceiveLoop::write_tun() {
 }
 
 void ReceiveLoop::wait() {
+  const Instant now = io::now();
+  if (trim_timer_.take_expired(now)) io::discard_pages(batch_.memory());
   pollfd ready[] = {{deps_.wakeup.fd(), POLLIN, 0},
                     {deps_.socket.fd(), POLLIN, 0},
                     {reads_punched() ? deps_.punched->fd() : -1, POLLIN, 0},
                     {reads_tcp() ? deps_.tcp->fd() : -1, POLLIN, 0}};
-  const auto due = deps_.control.next_wake();
-  timespec timeout{};
-  if (due) timeout = io::to_timespec(std::clamp(*due - io::now(), 0ns, kWakeupDelayMax));
+  const auto due = earlier(deps_.control.next_wake(), trim_timer_.next_timeout());
+  const timespec timeout = io::to_timespec(std::max(due.value_or(now) - now, 0ns));
   ::ppoll(ready, std::size(ready), due ? &timeout : nullptr, nullptr);
   if (ready[0].revents != 0) deps_.wakeup.acknowledge();
   if ((ready[1].revents & POLLERR) != 0) read_errors();

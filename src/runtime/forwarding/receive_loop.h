@@ -6,12 +6,14 @@
 #pragma once
 #include <atomic>
 
+#include "base/spsc_ring.h"
 #include "dataplane/rcu_publisher.h"
 #include "dataplane/receiver.h"
 #include "io/linux/tun.h"
 #include "runtime/forwarding/packet_diverter.h"
 #include "runtime/forwarding/sender.h"
 #include "runtime/forwarding/transmit_loop.h"
+#include "runtime/forwarding/trim_timer.h"
 
 namespace ginnel::forwarding {
 
@@ -29,7 +31,7 @@ class ReceiveLoop {
     io::PunchedSockets* punched;            // may be null
     const io::Tun* tun = nullptr;           // if null, IP packets are dropped
     Tables::Reader& tables;
-    ControlQueue& control;
+    ControlQueue::Producer& control;
     const io::Wakeup& wakeup;  // signals `stop` or injected datagrams
     const std::atomic<bool>& stop;
     std::size_t queue;  // only queue 0 reads from `tcp` and `punched`
@@ -49,6 +51,12 @@ class ReceiveLoop {
   std::uint64_t tun_write_drops() const { return tun_write_drops_.load(std::memory_order_relaxed); }
 
  private:
+  struct Injected {
+    wireguard::Route from;
+    Address local;
+    ByteVector bytes;
+  };
+
   bool reads_tcp() const { return deps_.queue == 0 && deps_.tcp != nullptr; }
   bool reads_punched() const { return deps_.queue == 0 && deps_.punched != nullptr; }
   bool process_batch();
@@ -66,7 +74,8 @@ class ReceiveLoop {
   dataplane::ReceiveOutput out_;
   io::ReceiveBatch batch_;
   Sender sender_;
-  SpscRing<ControlItem> injected_;
+  SpscRing<Injected> injected_;
+  TrimTimer trim_timer_;
   std::atomic<std::uint64_t> tun_write_drops_{0};
 };
 

@@ -21,10 +21,7 @@ void Sender::flush() {
 }
 
 void Sender::report(const io::SendFailure& failure) {
-  ControlItem item;
-  item.kind = ControlItem::Kind::kSendFailed;
-  item.failure = failure;
-  control_.push(item, {});
+  control_.push({.kind = ControlItem::Kind::kSendFailed, .failure = failure});
 }
 
 bool Sender::wait_writable() const {

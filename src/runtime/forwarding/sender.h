@@ -22,7 +22,7 @@ class Sender {
 
   // `tcp` and `punched` may be null.
   Sender(io::UdpSocket& socket, tcp_transport::TcpConnectionPool* tcp,
-         const io::PunchedSockets* punched, std::size_t messages, ControlQueue& control)
+         const io::PunchedSockets* punched, std::size_t messages, ControlQueue::Producer& control)
       : socket_(socket), tcp_(tcp), punched_(punched), batch_(messages), control_(control) {
     tcp_messages_.reserve(messages);
   }
@@ -53,7 +53,7 @@ class Sender {
   std::shared_ptr<io::UdpSocket> batch_socket_;  // null for the main socket
   io::SendBatch batch_;
   std::vector<io::Outgoing> tcp_messages_;
-  ControlQueue& control_;
+  ControlQueue::Producer& control_;
   std::atomic<std::uint64_t> dropped_{0};  // messages
 };
 

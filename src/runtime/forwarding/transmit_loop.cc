@@ -5,29 +5,17 @@
 #include <utility>
 
 #include "io/clock.h"
+#include "io/linux/pages.h"
 
 namespace ginnel::forwarding {
 
 using dataplane::Outcome;
 
-namespace {
-
-// The control thread may need this long for a whole TCP window, or to be scheduled on a busy host.
-constexpr Nanoseconds kControlQueueTimeout = 100ms;
-
-bool is_tcp(ConstBytes packet) {
-  const auto ip = dataplane::IpPacket::parse(packet);
-  return ip && ip->protocol == dataplane::kProtocolTcp;
-}
-
-}  // namespace
-
 TransmitLoop::TransmitLoop(const Dependencies& deps)
     : deps_(deps),
       transmitter_(deps.queue),
       sender_(deps.socket, deps.tcp, deps.punched, dataplane::SealedBatch::kMessages, deps.control),
-      buffer_(io::kTunBufferBytes),
-      segment_(io::kTunPacketBytesMax) {}
+      buffer_(io::kTunBufferBytes) {}
 
 void TransmitLoop::run() {
   while (!deps_.stop.load()) {
@@ -39,9 +27,12 @@ void TransmitLoop::run() {
 bool TransmitLoop::process_batch() {
   const Instant now = io::now();
   bool more = true;
-  for (int i = 0; i < kReadsMax && batch_.bytes() < kSendBytes; ++i) {
+  std::size_t read_bytes = 0;
+  punted_bytes_ = 0;
+  for (int i = 0; i < kReadsMax && batch_.bytes() + punted_bytes_ < kSendBytes; ++i) {
     const io::TunResult read = deps_.tun.read(buffer_);
     if (read.status == io::TunStatus::kOk) {
+      read_bytes += read.size;
       if (deps_.diverter && deps_.diverter->divert(Bytes(buffer_).first(read.size))) continue;
       // Load the table after each read, since an application may send in response to a table being
       // published.
@@ -52,9 +43,11 @@ bool TransmitLoop::process_batch() {
     more = false;
     break;
   }
+  deps_.control.flush(now);  // before send(), which may wait for the socket
   send();
   deps_.tables.leave();
-  deps_.control.wake(now);
+  deps_.control.flush(now);  // its failures
+  trim_timer_.record_batch(now, read_bytes);
   return more;
 }
 
@@ -64,30 +57,26 @@ void TransmitLoop::push(Instant now, const dataplane::ForwardingTable& table, Co
     send();
     result = transmitter_.push(now, table, read, batch_);
   }
-  if (result.outcome == Outcome::kToControl)
-    punt_to_control(ControlItem::Kind::kTunPacket, read, result.first_segment);
+  if (result.outcome == Outcome::kToControl) {
+    punt_to_control({.kind = ControlItem::Kind::kTunPacket, .event = {.peer = result.peer}}, read,
+                    result.first_segment);
+  }
   if (result.outcome == Outcome::kUnrouted)
-    punt_to_control(ControlItem::Kind::kUnrouted, read, result.first_segment);
+    punt_to_control({.kind = ControlItem::Kind::kUnrouted}, read, result.first_segment);
   if (!result.icmp_error.empty()) deps_.tun.write(std::span(&result.icmp_error, 1));
 }
 
 // The control thread cannot handle GSO packets, so segment them.
-void TransmitLoop::punt_to_control(ControlItem::Kind kind, ConstBytes read,
+void TransmitLoop::punt_to_control(const ControlItem& item, ConstBytes read,
                                    std::size_t first_segment) {
   const auto packet = dataplane::TunPacket::parse(read);
   if (!packet) return;
   for (std::size_t i = first_segment; i < packet->segments(); ++i) {
-    const Bytes segment = Bytes(segment_).first(packet->write_segment(i, segment_));
-    // After link repair fills a gap, TCP bursts a whole window. Drops here would not be repaired.
-    // Unrouted packets have passed no access check, and must not delay the others.
-    if (kind == ControlItem::Kind::kTunPacket && deps_.control.is_full() && is_tcp(segment)) {
-      send();
-      deps_.control.wait_for_space(kControlQueueTimeout);
-    }
-    ControlItem item;
-    item.kind = kind;
-    if (!deps_.control.push(item, segment)) return;
+    // Continue after a failure, so that each lost segment is counted.
+    const auto segment = deps_.control.append(item, packet->segment_bytes(i));
+    if (segment) packet->write_segment(i, *segment);
   }
+  punted_bytes_ += read.size();
 }
 
 void TransmitLoop::send() {
@@ -98,15 +87,20 @@ void TransmitLoop::send() {
 
 void TransmitLoop::report_device_gone() {
   if (std::exchange(device_gone_, true) || deps_.queue != 0) return;
-  ControlItem item;
-  item.kind = ControlItem::Kind::kDeviceGone;
-  deps_.control.push(item, {});
+  deps_.control.push({.kind = ControlItem::Kind::kDeviceGone});
 }
 
 void TransmitLoop::wait() {
+  const Instant now = io::now();
+  if (trim_timer_.take_expired(now)) {
+    for (const Bytes memory : {batch_.memory(), transmitter_.scratch(), Bytes(buffer_)})
+      io::discard_pages(memory);
+  }
+  const auto due = trim_timer_.next_timeout();
+  const timespec timeout = io::to_timespec(due.value_or(now) - now);
   pollfd ready[] = {{deps_.wakeup.fd(), POLLIN, 0}, {deps_.tun.fd(), POLLIN, 0}};
   // A deleted device is always readable, so it is not polled.
-  ::poll(ready, device_gone_ ? 1 : 2, -1);
+  ::ppoll(ready, device_gone_ ? 1 : 2, due ? &timeout : nullptr, nullptr);
   if (ready[0].revents != 0) deps_.wakeup.acknowledge();
 }
 

@@ -8,6 +8,7 @@
 #include "io/linux/tun.h"
 #include "runtime/forwarding/packet_diverter.h"
 #include "runtime/forwarding/sender.h"
+#include "runtime/forwarding/trim_timer.h"
 
 namespace ginnel::forwarding {
 
@@ -25,7 +26,7 @@ class TransmitLoop {
     io::PunchedSockets* punched;            // may be null
     const io::Tun& tun;
     Tables::Reader& tables;
-    ControlQueue& control;
+    ControlQueue::Producer& control;
     const io::Wakeup& wakeup;  // signals `stop`
     const std::atomic<bool>& stop;
     std::size_t queue;
@@ -41,7 +42,7 @@ class TransmitLoop {
  private:
   bool process_batch();
   void push(Instant now, const dataplane::ForwardingTable& table, ConstBytes read);
-  void punt_to_control(ControlItem::Kind kind, ConstBytes read, std::size_t first_segment);
+  void punt_to_control(const ControlItem& item, ConstBytes read, std::size_t first_segment);
   void send();
   void report_device_gone();
   void wait();
@@ -50,8 +51,9 @@ class TransmitLoop {
   dataplane::Transmitter transmitter_;
   dataplane::SealedBatch batch_;
   Sender sender_;
-  ByteVector buffer_;   // holds one read
-  ByteVector segment_;  // scratch for punted segments
+  ByteVector buffer_;             // holds one read
+  std::size_t punted_bytes_ = 0;  // in this batch
+  TrimTimer trim_timer_;
   bool device_gone_ = false;
 };
 
