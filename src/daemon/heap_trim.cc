@@ -1,6 +1,7 @@
 #include "daemon/heap_trim.h"
 
 #include <malloc.h>
+#include <sys/prctl.h>
 
 namespace ginnel::daemon {
 namespace {
@@ -17,6 +18,9 @@ void configure_heap() {
   (void)mallopt(M_MMAP_THRESHOLD, kMmapThresholdBytes);
   (void)mallopt(M_TRIM_THRESHOLD, kMmapThresholdBytes);
   // NOLINTEND(concurrency-mt-unsafe)
+  // The packet buffers are large and mostly untouched. Where transparent huge pages are the
+  // default, one packet in such a buffer would commit 2 MiB.
+  (void)::prctl(PR_SET_THP_DISABLE, 1UL, 0UL, 0UL, 0UL);
 }
 
 void trim_heap() {

@@ -1,15 +1,20 @@
 """Daemons with several TUN queues and UDP sockets carry direct and relayed traffic."""
 import json
+import re
 import socket
+import threading
 
 import pytest
 
+from support import SANITIZED
 from support.mesh import PORT, RELAYED, lab_network
+from support.polling import wait_for
 
 pytestmark = pytest.mark.netns
 
 QUEUES = 4
 FLOWS = 50  # enough that hashing leaves no queue unused
+IDLE_BYTES_MAX = 5_000_000
 
 
 def exchange(source, target):
@@ -47,6 +52,41 @@ def test_every_queue_carries_traffic(ginnel):
             target.cli("wait", "--peer", source.name)
             exchange(source, target)
         assert a.path_kind(b) in RELAYED
+
+
+def private_bytes(node):
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as file:
+        return int(re.search(r"RssAnon:\s+(\d+)", file.read())[1]) * 1024
+
+
+def transfer(source, target, size):
+    address = next(a for a in target.addresses if "." in a)
+    with target.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as listener, \
+            source.ns.socket(socket.AF_INET, socket.SOCK_STREAM) as client:
+        listener.bind((address, 0))
+        listener.listen()
+        client.settimeout(60)
+        client.connect(listener.getsockname())
+        sender = threading.Thread(target=client.sendall, args=(bytes(size),))
+        sender.start()
+        with listener.accept()[0] as server, server.makefile("rb") as stream:
+            server.settimeout(60)
+            assert len(stream.read(size)) == size
+        sender.join()
+
+
+@pytest.mark.skipif(SANITIZED, reason="the sanitizer's own memory dominates")
+def test_idle_daemon_is_small_before_and_after_a_transfer(ginnel):
+    with lab_network(ginnel, ["portrestricted"]) as (_, mesh):
+        hub, peer = mesh.hubs[0], mesh.peers[0]
+        peer.stop()
+        peer.cli("config", "set", "tun.queues", str(QUEUES))
+        peer.up()
+        peer.cli("wait", "--peer", hub.name)
+        assert private_bytes(peer) <= IDLE_BYTES_MAX
+        transfer(hub, peer, 16 << 20)
+        transfer(peer, hub, 16 << 20)
+        wait_for("the buffers are returned", lambda: private_bytes(peer) <= IDLE_BYTES_MAX)
 
 
 def test_persistent_device_is_used_with_one_queue(ginnel):
