@@ -2,6 +2,18 @@
 
 namespace ginnel::node {
 
+void ForwardingControl::handle_reports(Instant now, std::span<const dataplane::RxEvent> reports) {
+  while (!reports.empty()) {
+    std::size_t frames = 0;
+    while (frames < reports.size() && reports[frames].kind == dataplane::RxEvent::Kind::kFrames)
+      ++frames;
+    if (frames > 0) node_.handle_decrypted(now, reports.first(frames));
+    if (frames == reports.size()) return;
+    handle_report(now, reports[frames]);
+    reports = reports.subspan(frames + 1);
+  }
+}
+
 void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& report) {
   using Kind = dataplane::RxEvent::Kind;
   switch (report.kind) {
@@ -16,9 +28,7 @@ void ForwardingControl::handle_report(Instant now, const dataplane::RxEvent& rep
       if (early_.size() >= kEarlyPacketsMax) return node_.count_drop(DropReason::kSessionQueue);
       early_.push_back({report, to_vector(report.bytes)});
       return;
-    case Kind::kFrames:
-      return node_.handle_decrypted(now, report.received_at, report.index, report.from,
-                                    report.local, report.bytes);
+    case Kind::kFrames: return node_.handle_decrypted(now, {&report, 1});
     case Kind::kSessionUpdate:
       return node_.handle_receive_report(
           now, report.index,

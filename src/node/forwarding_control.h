@@ -1,13 +1,14 @@
 // Bridges a Node and its data plane (the daemon's forwarding threads or the simulator).
 //
 //   ForwardingControl control(node);     // requires Config::forwarding_threads
-//   control.handle_report(now, report);  // for each Receiver report, in order
+//   control.handle_reports(now, batch);  // the Receiver's reports, in order
 //   control.handle(event);               // for each node event
 //   control.publish(plane);              // after draining the node, before sending
 //
 // Use only on the node's thread. The node must outlive this object.
 #pragma once
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "node/node.h"
@@ -38,6 +39,8 @@ class ForwardingControl {
   static std::size_t relay_capacity(const Node& node) { return node.relay_server().capacity(); }
   static std::uint64_t relay_rate(const Node& node) { return node.relay_server().rate(); }
 
+  // Pass as many reports as are available, since the node's bookkeeping is per burst of packets.
+  void handle_reports(Instant now, std::span<const dataplane::RxEvent> reports);
   void handle_report(Instant now, const dataplane::RxEvent& report);
   // Returns true if the event was consumed.
   bool handle(Event& event);

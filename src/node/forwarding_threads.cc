@@ -30,17 +30,30 @@ dataplane::ForwardingTable Node::forwarding_table() const {
   return out;
 }
 
-void Node::handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
-                            const wireguard::Route& from, const Address& local, Bytes plaintext) {
-  Session* session = state_.sessions.find(index);
-  if (!session) return state_.out.count_drop(DropReason::kUnknownSession);
-  if (state_.device.is_quarantined(index))
-    return duplicates_.handle_quarantined(now, *session, from, plaintext);
-  state_.sessions.wake(*session);
-  const auto pair = std::ranges::find(session->key_pairs, index, &wireguard::KeyPair::local_index);
-  if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
-  record_activity(arrived, *session, from);
-  handle_authenticated(now, *session, from, local, plaintext);
+void Node::handle_decrypted(Instant now, std::span<const dataplane::RxEvent> packets) {
+  Session* session = nullptr;  // of the previous packet, if its key pair `index` was usable
+  wireguard::ReceiverIndex index;
+  for (const dataplane::RxEvent& packet : packets) {
+    if (!session || session->is_closed || packet.index != index) {
+      index = packet.index;
+      session = state_.sessions.find(index);
+      if (!session) {
+        state_.out.count_drop(DropReason::kUnknownSession);
+        continue;
+      }
+      if (state_.device.is_quarantined(index)) {
+        duplicates_.handle_quarantined(now, *std::exchange(session, nullptr), packet.from,
+                                       packet.bytes);
+        continue;
+      }
+    }
+    const auto pair =
+        std::ranges::find(session->key_pairs, index, &wireguard::KeyPair::local_index);
+    if (pair != session->key_pairs.end()) session->key_pair_created = (*pair)->created();
+    handle_authenticated(now, packet.received_at, *session, packet.from, packet.local,
+                         packet.bytes);
+  }
+  end_inbound_burst(now);
 }
 
 void Node::handle_receive_report(Instant now, wireguard::ReceiverIndex index,

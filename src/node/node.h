@@ -8,6 +8,7 @@
 //
 // Node only coordinates; its components own the state (see component.h).
 #pragma once
+#include "dataplane/receiver.h"
 #include "node/acl/acl_enforcer.h"
 #include "node/admin/admin_keys.h"
 #include "node/admin/administration.h"
@@ -150,7 +151,13 @@ class Node final : ChangeObserver,
   // --- Driver API
   // `local` is the address at which the datagram arrived, if known.
   void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
-                       const Address& local = {});
+                       const Address& local = {}) {
+    handle_datagrams(now, path, from, bytes, 0, local);
+  }
+  // Handles datagrams that arrived together, as from UDP GRO. All but the last have `segment_size`
+  // bytes, and 0 means a single one. This is cheaper than a call for each.
+  void handle_datagrams(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                        std::size_t segment_size, const Address& local = {});
   // Reports an ICMP "port unreachable" for a datagram to `to`, which starts with `quote`.
   void handle_port_unreachable(Instant now, const Endpoint& to, ConstBytes quote) {
     crashes_.handle_port_unreachable(now, to, quote);
@@ -218,9 +225,8 @@ class Node final : ChangeObserver,
   }
   // Handles a packet for which ForwardingTable::needs_lookup(). It has passed no access check.
   void handle_unrouted_packet(Instant now, ConstBytes packet);
-  // Handles frames decrypted with the key pair `index`.
-  void handle_decrypted(Instant now, Instant arrived, wireguard::ReceiverIndex index,
-                        const wireguard::Route& from, const Address& local, Bytes plaintext);
+  // Handles reports of the kind kFrames, which may belong to different sessions.
+  void handle_decrypted(Instant now, std::span<const dataplane::RxEvent> packets);
   void handle_receive_report(Instant now, wireguard::ReceiverIndex index,
                              const wireguard::Device::ReceiveReport& report, const Address& local);
   // Sends a packet that this hub relays. `to` may be behind another hub.
@@ -229,6 +235,22 @@ class Node final : ChangeObserver,
   void handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes);
 
  private:
+  // Consecutive packets of one batch that share a session and a path. Whatever depends only on
+  // those and on the time is done for the first packet. It ends before the driver's call returns.
+  struct InboundBurst {
+    Session* session = nullptr;  // null between bursts
+    wireguard::Route from;
+    Address local;
+    bool has_numbered = false;  // contains a packet that the transport will acknowledge
+  };
+  // Consecutive IP packets for one destination, which need only one search for the session.
+  struct OutboundBurst {
+    Instant at;
+    Address destination;
+    Address client;  // see send_packet()
+    wireguard::PeerHandle session;
+  };
+
   Session* find(wireguard::PeerHandle handle) const { return state_.sessions.find(handle); }
   Session* find(const Id& id) const { return state_.sessions.find(id); }
 
@@ -258,6 +280,8 @@ class Node final : ChangeObserver,
   void self_changed(Instant now, const PeerRecord& before) override;
 
   // receive.cc: dispatches incoming packets
+  void demultiplex(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                   const Address& local);
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
   bool unwrap_relayed(Instant now, const Session& via, std::size_t relays, Bytes bytes);
   void handle_wireguard(Instant now, PathId path, const Endpoint& from, Bytes bytes,
@@ -271,8 +295,10 @@ class Node final : ChangeObserver,
                       const Address& local);
   void handle_stun(Instant now, PathId path, const Endpoint& from, ConstBytes bytes,
                    const Address& local);
-  void handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
-                            const Address& local, Bytes plaintext);
+  void handle_authenticated(Instant now, Instant arrived, Session& session,
+                            const wireguard::Route& from, const Address& local, Bytes plaintext);
+  void end_inbound_burst(Instant now);
+  bool is_probe(const Session& session, const wireguard::Route& from, ConstBytes plaintext) const;
   void answer_probe(Instant now, Session& session, const wireguard::Route& from,
                     const Address& local, ConstBytes packet);
   void record_activity(Instant now, Session& session, const wireguard::Route& from) override;
@@ -280,6 +306,7 @@ class Node final : ChangeObserver,
                         Bytes plaintext) override;
   void handle_frame(Instant now, Session& session, const wireguard::Route& from,
                     const wire::Frame& frame);
+  void handle_link_frame(Instant now, Session& session, const wire::Frame& frame);
   void handle_fragment(Instant now, Session& session, const wireguard::Route& from,
                        ConstBytes body);
   enum class MayWait { kNo, kYes };  // for a lookup of the destination
@@ -293,6 +320,7 @@ class Node final : ChangeObserver,
   // a local program could put any address into its packets.
   void send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
                    const Address& client = {});
+  Session* session_for(Instant now, const Address& destination, const Address& client);
   SenderRole sender_of(const Session& session) const;
   bool authorize_frame(Instant now, Session& session, const wire::Frame& frame);
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
@@ -323,6 +351,8 @@ class Node final : ChangeObserver,
 
   NodeState state_;
   std::optional<Instant> next_sweep_;  // next poll of the data plane's counters
+  InboundBurst inbound_;
+  std::optional<OutboundBurst> outbound_;
   Backlog backlog_;
   WorkMeter meter_{state_.context()};
   LocalEndpoints local_endpoints_;

@@ -1,11 +1,12 @@
 // The receive path:
 //
-//   1. handle_datagram    demultiplexes WireGuard, relay and STUN
-//   2. handle_relayed     forwards (on a relay), or unwraps and demultiplexes again
-//   3. handle_wireguard   decrypts, or leaves a handshake in the Backlog
-//   4. handle_plaintext   separates IP packets from frames
-//   5. authorize_frame    checks the sender's role, after the WorkMeter has checked its budget
-//   6. handle_frame       dispatches to a component
+//   1. demultiplex           separates WireGuard, relay and STUN
+//   2. handle_relayed        forwards (on a relay), or unwraps and demultiplexes again
+//   3. handle_wireguard      decrypts, or leaves a handshake in the Backlog
+//   4. handle_authenticated  updates the session's timers and paths, once per burst
+//   5. handle_plaintext      separates IP packets from frames
+//   6. authorize_frame       checks the sender's role, after the WorkMeter has checked its budget
+//   7. handle_frame          dispatches to a component
 
 #include "base/reader.h"
 #include "dataplane/ip_packet.h"
@@ -55,8 +56,19 @@ bool is_handshake(ConstBytes bytes) {
 
 }  // namespace
 
-void Node::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes,
-                           const Address& local) {
+void Node::handle_datagrams(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                            std::size_t segment_size, const Address& local) {
+  do {
+    const Bytes datagram =
+        segment_size == 0 ? bytes : bytes.first(std::min(segment_size, bytes.size()));
+    demultiplex(now, path, from, datagram, local);
+    bytes = bytes.subspan(datagram.size());
+  } while (!bytes.empty());
+  end_inbound_burst(now);
+}
+
+void Node::demultiplex(Instant now, PathId path, const Endpoint& from, Bytes bytes,
+                       const Address& local) {
   if (bytes.size() < 4) return state_.out.count_drop(DropReason::kUnknownType);
   const std::uint32_t first = Reader(bytes).u32le();
   if (first >= 1 && first <= 4) return handle_wireguard(now, path, from, bytes, local);
@@ -165,32 +177,55 @@ void Node::open_wireguard(Instant now, PathId path, const Endpoint& from, Bytes 
   if (!session) return;
   if (opened->is_quarantined)
     return duplicates_.handle_quarantined(now, *session, {path, from}, opened->plaintext);
-  state_.sessions.wake(*session);
-  if (opened->type == wireguard::MessageType::kCookieReply) return;
-  record_activity(now, *session, {path, from});
+  if (opened->type == wireguard::MessageType::kCookieReply) return state_.sessions.wake(*session);
   // An attacker may have intercepted an initiation and forwarded it from another address.
-  if (opened->type == wireguard::MessageType::kInitiation)
+  if (opened->type == wireguard::MessageType::kInitiation) {
+    record_activity(now, *session, {path, from});
     return sources_.handle_authenticated(now, *session, {path, from}, local);
+  }
   if (opened->key_pair) session->key_pair_created = opened->key_pair->created();
-  handle_authenticated(now, *session, {path, from}, local, opened->plaintext);
+  handle_authenticated(now, now, *session, {path, from}, local, opened->plaintext);
 }
 
-void Node::handle_authenticated(Instant now, Session& session, const wireguard::Route& from,
-                                const Address& local, Bytes plaintext) {
+void Node::handle_authenticated(Instant now, Instant arrived, Session& session,
+                                const wireguard::Route& from, const Address& local,
+                                Bytes plaintext) {
   session.rx_bytes += plaintext.size();
-  // Another hub also probes our other addresses, which must not become the source of our packets.
-  const bool is_address_probe = is_hub() && from.path == kSocket && session.route == from &&
-                                wire::is_single_frame(FrameType::kProbe, plaintext);
-  if (PathManager::has_agent(session) ? is_address_probe : dataplane::is_probing(plaintext))
-    return answer_probe(now, session, from, local, plaintext);
+  const bool continues_burst = inbound_.session == &session && inbound_.from == from &&
+                               inbound_.local == local && session.is_ready();
+  if (continues_burst && !is_probe(session, from, plaintext)) {
+    session.last_received = arrived;
+    return handle_plaintext(now, session, from, plaintext);
+  }
+  end_inbound_burst(now);
+  record_activity(arrived, session, from);
+  if (is_probe(session, from, plaintext)) return answer_probe(now, session, from, local, plaintext);
   paths_.follow_source(now, session, from);
   sources_.handle_authenticated(now, session, from, local);
   link_repair_.check_path(now, session, paths_.rtt(session));
   if (plaintext.empty()) return;
+  if (session.is_ready()) inbound_ = {&session, from, local};
   const bool is_newcomer = !session.is_ready() && !session.wg_client && !session.is_to_hub();
   if (!is_newcomer || !backlog_.must_wait()) return handle_plaintext(now, session, from, plaintext);
   defer(Backlog::Priority::kStarted,
         {now, from, to_vector(plaintext), local, session.handle, session.key_pair_created});
+}
+
+void Node::end_inbound_burst(Instant now) {
+  outbound_.reset();  // the packets may have changed a route
+  Session* const session = std::exchange(inbound_.session, nullptr);
+  if (!session || !inbound_.has_numbered) return;
+  handle_outcomes(now, *session);
+  handle_stream_events(now, *session);
+}
+
+// Matches packets that must not move the session to their source.
+bool Node::is_probe(const Session& session, const wireguard::Route& from,
+                    ConstBytes plaintext) const {
+  if (!PathManager::has_agent(session)) return dataplane::is_probing(plaintext);
+  // Another hub also probes our other addresses, which must not become the source of our packets.
+  return is_hub() && from.path == kSocket && session.route == from &&
+         wire::is_single_frame(FrameType::kProbe, plaintext);
 }
 
 void Node::answer_probe(Instant now, Session& session, const wireguard::Route& from,
@@ -223,7 +258,7 @@ void Node::handle_stun(Instant now, PathId path, const Endpoint& from, ConstByte
   if (is_underlay(path)) hub_client_.handle_stun_response(now, from, bytes);
 }
 
-// Called for every authenticated packet.
+// Called for the first authenticated packet of every burst.
 void Node::record_activity(Instant now, Session& session, const wireguard::Route& from) {
   const bool was_silent = session.last_received && now - *session.last_received >= kOutageThreshold;
   if (was_silent && session.link()) session.link()->path().resume();
@@ -349,6 +384,10 @@ SenderRole Node::sender_of(const Session& session) const {
 
 bool Node::authorize_frame(Instant now, Session& session, const wire::Frame& frame) {
   if (session.is_closed) return false;
+  // The frames of a transfer need only membership, which takes no lookup. A role that was cached
+  // for the burst could be outdated by one of the burst's own packets.
+  const SenderRole member{.is_member = session.is_ready() && session.id.has_value()};
+  if (frame.type != FrameType::kGossip && is_authorized(frame.type, member, is_hub())) return true;
   const SenderRole sender = sender_of(session);
   if (!is_authorized(frame.type, sender, is_hub())) {
     drop_unauthorized(now, session, name_of(frame.type));
@@ -411,11 +450,7 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kLossReport: PathManager::handle_losses(now, session, 1); [[fallthrough]];
     case FrameType::kNumbered:
     case FrameType::kAck:
-    case FrameType::kRepaired:
-      link_repair_.handle_frame(now, session, frame, paths_.rtt(session),
-                                [&](ConstBytes packet) { handle_ip(now, session, packet); });
-      handle_outcomes(now, session);
-      return handle_stream_events(now, session);
+    case FrameType::kRepaired: return handle_link_frame(now, session, frame);
     case FrameType::kRegister:
       hub_.handle_register(now, session, from, body);
       if (const RegisteredNode* node = hub_.find_registered(*session.id))
@@ -458,6 +493,19 @@ void Node::handle_frame(Instant now, Session& session, const wireguard::Route& f
     case FrameType::kElection: return election_manager_.handle_election(now, session, body);
     default: return;
   }
+}
+
+void Node::handle_link_frame(Instant now, Session& session, const wire::Frame& frame) {
+  const auto deliver = [&](ConstBytes packet) { handle_ip(now, session, packet); };
+  link_repair_.handle_frame(now, session, frame, paths_.rtt(session), std::cref(deliver));
+  // Unlike an ACK, these frames do not affect what we have sent, so nothing waits for the rest.
+  const bool is_numbered = frame.type == FrameType::kNumbered || frame.type == FrameType::kRepaired;
+  if (is_numbered && inbound_.session == &session) {
+    inbound_.has_numbered = true;
+    return;
+  }
+  handle_outcomes(now, session);
+  handle_stream_events(now, session);
 }
 
 void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait may_wait) {
@@ -642,10 +690,13 @@ void Node::route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPa
   send_packet(now, packet, header);
 }
 
-void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
-                       const Address& client) {
+// Opens the session if necessary, and records its use. Returns null if there is no route.
+Session* Node::session_for(Instant now, const Address& destination, const Address& client) {
+  const bool continues_burst = outbound_ && outbound_->at == now &&
+                               outbound_->destination == destination && outbound_->client == client;
+  if (Session* same = continues_burst ? find(outbound_->session) : nullptr) return same;
   Session* session = nullptr;
-  if (const Peer* peer = state_.directory.find_address(header.destination)) {
+  if (const Peer* peer = state_.directory.find_address(destination)) {
     session = state_.sessions.find(peer->record.id);
     if (session && session->has_key_pair && PathManager::is_quiet(now, *session)) {
       session->mark_used(now);
@@ -653,11 +704,18 @@ void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket
     } else {
       session = session_manager_.ensure_session(now, peer->record.id);
     }
-  } else if (const auto router = routes_.next_hop(now, header.destination, client)) {
+  } else if (const auto router = routes_.next_hop(now, destination, client)) {
     session = session_manager_.ensure_session(now, *router);
   } else {
-    session = wg_clients_.find_by_address(header.destination);
+    session = wg_clients_.find_by_address(destination);
   }
+  if (session) outbound_ = {now, destination, client, session->handle};
+  return session;
+}
+
+void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
+                       const Address& client) {
+  Session* const session = session_for(now, header.destination, client);
   if (!session) return state_.out.count_drop(DropReason::kNoRoute);
   if (connector_.is_stopped(*session)) return state_.out.count_drop(DropReason::kNotReady);
   if (!state_.sessions.is_signaling_only(*session) &&

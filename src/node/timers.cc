@@ -52,6 +52,7 @@ void store_handshake_history(Instant now, NodeState& state) {
 std::optional<Transmit> Node::poll_transmit(Instant now, Bytes slot) {
   state_.sessions.free_retired();
   backlog_.start_turn();
+  outbound_.reset();
   if (auto transmit = packets_.poll_burst(now, slot)) return transmit;
   auto transmit = next_datagram(now, slot);
   const bool is_to_peer = transmit && (transmit->path == kSocket || transmit->path == kTrialSocket);

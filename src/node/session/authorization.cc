@@ -108,6 +108,13 @@ const AuthorizationRule<Type>* find(std::span<const AuthorizationRule<Type>> rul
   return rule == rules.end() ? nullptr : &*rule;
 }
 
+// Every frame is checked, so its rule is found without a search.
+constexpr auto kFrameRuleByType = [] {
+  std::array<const AuthorizationRule<FrameType>*, 256> out{};
+  for (const auto& rule : kFrames) out[static_cast<std::uint8_t>(rule.type)] = &rule;
+  return out;
+}();
+
 template <class Type>
 bool allows(const AuthorizationRule<Type>* rule, const SenderRole& sender, bool to_hub) {
   return rule && satisfies(sender, rule->from) && (to_hub || rule->to == To::kAnyNode);
@@ -125,7 +132,7 @@ std::span<const AuthorizationRule<GossipKind>> gossip_rules() { return kGossip; 
 std::span<const AuthorizationRule<ControlType>> control_rules() { return kControl; }
 
 bool is_authorized(FrameType type, const SenderRole& sender, bool to_hub) {
-  return allows(find(frame_rules(), type), sender, to_hub);
+  return allows(kFrameRuleByType[static_cast<std::uint8_t>(type)], sender, to_hub);
 }
 
 bool is_authorized(GossipKind kind, const SenderRole& sender, bool to_hub) {

@@ -324,8 +324,8 @@ void Engine::receive(io::UdpSocket& socket, PathId path) {
 void Engine::deliver_to_core(PathId path, std::span<const io::Received> received) {
   const Instant now = io::now();
   for (const io::Received& batch : received) {
-    batch.for_each_datagram(
-        [&](Bytes bytes) { node_->handle_datagram(now, path, batch.from, bytes, batch.local); });
+    if (batch.bytes.empty()) continue;
+    node_->handle_datagrams(now, path, batch.from, batch.bytes, batch.segment_size, batch.local);
   }
 }
 
