@@ -98,6 +98,7 @@ set(fixtures ginnel_node_testing ginnel_crypto_memo)
 
 ginnel_test(node_test
   SOURCES tests/security/attack_test.cc tests/security/claimed_key_test.cc
+    tests/connectivity/burst_test.cc
     tests/connectivity/connection_policy_test.cc tests/hubs/enrollment_error_test.cc
     tests/security/eviction_test.cc tests/hubs/far_hub_test.cc tests/forward_compatibility_test.cc
     tests/connectivity/forwarding_control_test.cc tests/security/hostile_hub_test.cc

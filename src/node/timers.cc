@@ -2,7 +2,7 @@
 // that are due.
 //
 //   sessions_.wake(session)   marks a session as possibly having output
-//   poll_transmit()           drains it, then schedules its next deadline
+//   poll_transmit()           drains it in bursts, then schedules its next deadline
 //   handle_timeout()          processes and wakes expired sessions
 //
 // Only the driver calls these two functions, so they can free what earlier calls have retired.
@@ -76,17 +76,16 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
   if (auto transmit = local_endpoints_.nat().poll_transmit(now, slot)) return transmit;
   if (auto transmit = hub_client_.poll_transmit(now, slot)) return transmit;
   if (auto transmit = next_urgent_datagram(now, slot)) return transmit;
-  while (const auto next = state_.sessions.next_ready()) {
-    Session& session = *find(*next);
-    if (auto transmit = packets_.poll_session(now, session, slot)) return transmit;
-    handle_session_drained(now, session);
+  while (const auto turn = state_.sessions.next_ready(now)) {
+    if (auto transmit = packets_.start_burst(now, *turn, slot)) return transmit;
+    if (turn->scope == SendTurn::Scope::kAll) handle_session_drained(now, *turn->session);
   }
   return std::nullopt;
 }
 
 std::optional<Transmit> Node::next_urgent_datagram(Instant now, Bytes slot) {
   while (Session* session = state_.sessions.next_urgent()) {
-    if (auto transmit = packets_.poll_session(now, *session, slot)) {
+    if (auto transmit = packets_.start_burst(now, {session, SendTurn::Scope::kOnePacket}, slot)) {
       state_.sessions.handle_urgent_sent(*session);
       return transmit;
     }

@@ -107,10 +107,6 @@ std::optional<recovery::PacketOutcome> LinkRepairManager::poll_outcome(Instant n
   return outcome;
 }
 
-bool LinkRepairManager::take_ip_turn(Session& session) {
-  return session.link() && std::exchange(session.repair->is_ip_next, !session.repair->is_ip_next);
-}
-
 void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::Frame& frame,
                                      std::optional<Nanoseconds> rtt,
                                      const PeerLink::Deliver& deliver) {

@@ -19,8 +19,6 @@ class LinkRepairManager : Component {
   PeerLink& use_link(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   // Drain after handle_frame(), handle_timeout() and handle_route_change().
   static std::optional<recovery::PacketOutcome> poll_outcome(Instant now, Session& session);
-  // Alternates priority between IP packets and KCP streams. Returns true if IP goes first.
-  bool take_ip_turn(Session& session);
   void handle_frame(Instant now, Session& session, const wire::Frame& frame,
                     std::optional<Nanoseconds> rtt, const PeerLink::Deliver& deliver);
   // Whether IP packets to this peer must bypass the fast path.

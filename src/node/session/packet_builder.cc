@@ -15,8 +15,6 @@ constexpr std::size_t kFramesMax = 1168;
 static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRelayOverheadMax));
 // A packet with a single KCP frame may be larger if the path MTU is known.
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
-// The rest of the node gets a turn after this many packets, which fit one UDP GSO send.
-constexpr std::size_t kBurstPacketsMax = 44;
 
 // If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
 // A port search would likewise keep itself running, as would reports of lost hole punching probes.
@@ -171,7 +169,8 @@ bool PacketBuilder::has_sendable_frame(const Session& session) const {
   return !sessions_.is_signaling_only(session) || is_signaling_frame(session.frames.front());
 }
 
-std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& session, Bytes slot) {
+std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& turn, Bytes slot) {
+  Session& session = *turn.session;
   if (!device_.current_key_pair(session.handle) || connector_.is_stopped(session))
     return std::nullopt;
   if (session.is_backing_off()) return std::nullopt;
@@ -186,78 +185,115 @@ std::optional<Transmit> PacketBuilder::poll_session(Instant now, Session& sessio
   } else {
     session.held_until = {};
   }
-  const std::size_t start = relay_overhead(*session.route) + wireguard::kDataHeaderBytes;
-  if (slot.size() < start + kStreamFrameMax + 2 * crypto::kTagBytes) return std::nullopt;
-  const congestion::SendPermit hub_permit = relay_shaper_.send_permit(now, session);
-  if (!hub_permit.allows_urgent) return std::nullopt;
-  const bool throttle_bulk = !hub_permit.allows_bulk;
-  // Reserve space for padding and the authentication tag.
-  const Bytes buffer = slot.subspan(start, slot.size() - start - 2 * crypto::kTagBytes);
-  Composed composed;
-  if (session.outgoing_fragments.empty()) {
-    const bool is_ip_next = link_repair_.take_ip_turn(session);
-    if (is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
-    const auto is_empty = [&] { return composed.size == 0 && session.outgoing_fragments.empty(); };
-    if (is_empty()) composed = next_packet(now, session, throttle_bulk, buffer);
-    if (is_empty() && !is_ip_next) composed = next_repaired(now, session, throttle_bulk, buffer);
-    if (is_empty()) composed = next_transport_packet(now, session, buffer);
-  }
-  std::size_t& size = composed.size;
-  if (!session.outgoing_fragments.empty()) {
-    size = session.outgoing_fragments.front().size();
-    std::ranges::copy(session.outgoing_fragments.front(), buffer.begin());
-    session.outgoing_fragments.pop_front();
-  }
-  if (size == 0) return std::nullopt;
-  session.tx_bytes += size;
-  const wireguard::Route route = *session.route;
-  if (composed.counts_as_activity) paths_.handle_sent(now, now, session);
-  const auto transmit = seal(now, session, route, size, slot);
-  if (transmit && composed.has_more && size > kSafePlaintextBytes && can_burst(session) &&
-      paths_.frame_capacity(session) >= kFramesMax) {
-    burst_ = {session.handle, now, *transmit, stream_frame_bytes(session),
-              paths_.overhead_to(route)};
-  }
-  return transmit;
-}
-
-// Other sessions take turns packet by packet, and relays and link repair account for each packet.
-bool PacketBuilder::can_burst(const Session& session) const {
-  return sessions_.ready().size() == 1 && !session.is_relayed() && session.link() &&
-         !session.is_managed() && session.frames.empty() && session.packets.empty() &&
-         session.outgoing_fragments.empty();
+  const std::size_t capacity = paths_.frame_capacity(session);
+  const std::size_t known_capacity = paths_.mtu_is_known(session) ? capacity : 0;
+  burst_ = {
+      .session = session.handle,
+      .scope = turn.scope,
+      .at = now,
+      .route = *session.route,
+      .overhead_bytes = paths_.overhead_to(*session.route),
+      .frame_capacity = capacity,
+      .stream_frame_bytes =
+          std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes,
+      .is_ip_leading = session.link() && session.repair->ip_credit > 0};
+  return next_in_burst(now, session, slot);
 }
 
 std::optional<Transmit> PacketBuilder::poll_burst(Instant now, Bytes slot) {
-  auto transmit = burst_ ? next_in_burst(now, slot) : std::nullopt;
-  if (!transmit) burst_.reset();
-  return transmit;
+  if (!burst_) return std::nullopt;
+  // The driver may have paused for a full socket, and called into the node since. Whatever that
+  // has queued, such as a vote, must not wait for the rest of the burst.
+  Session* const session = find(burst_->session);
+  const bool is_undisturbed = now == burst_->at && sessions_.wake_count() == burst_->wake_count;
+  if (!is_undisturbed || !session || session->route != burst_->route ||
+      connector_.is_stopped(*session)) {
+    burst_.reset();
+    return std::nullopt;
+  }
+  sessions_.count_burst_packet();
+  return next_in_burst(now, *session, slot);
 }
 
-std::optional<Transmit> PacketBuilder::next_in_burst(Instant now, Bytes slot) {
-  if (now != burst_->at || burst_->packets++ == kBurstPacketsMax) return std::nullopt;
-  // The driver may have paused for a full socket, and called into the node since.
-  Session* session = find(burst_->session);
-  const wireguard::Route route{burst_->transmit.path, burst_->transmit.to};
-  if (!session || session->route != route || !can_burst(*session)) return std::nullopt;
-  if (slot.size() < wireguard::kDataHeaderBytes + kStreamFrameMax + 2 * crypto::kTagBytes)
-    return std::nullopt;
+// Ends the burst unless another packet may follow.
+std::optional<Transmit> PacketBuilder::next_in_burst(Instant now, Session& session, Bytes slot) {
+  const auto end_burst = [this](std::optional<Transmit> last = std::nullopt) {
+    burst_.reset();
+    return last;
+  };
+  Burst& burst = *burst_;
+  const std::size_t start = relay_overhead(burst.route) + wireguard::kDataHeaderBytes;
+  if (slot.size() < start + kStreamFrameMax + 2 * crypto::kTagBytes) return end_burst();
+  const congestion::SendPermit hub_permit = relay_shaper_.send_permit(now, session);
+  if (!hub_permit.allows_urgent) return end_burst();
+  const bool throttle_bulk = !hub_permit.allows_bulk || burst.scope == SendTurn::Scope::kSparse;
+  // Reserve space for padding and the authentication tag.
+  const Bytes buffer = slot.subspan(start, slot.size() - start - 2 * crypto::kTagBytes);
+  Composed composed;
+  if (session.outgoing_fragments.empty()) composed = next_data(now, session, throttle_bulk, buffer);
+  if (!session.outgoing_fragments.empty()) {
+    composed.size = session.outgoing_fragments.front().size();
+    std::ranges::copy(session.outgoing_fragments.front(), buffer.begin());
+    session.outgoing_fragments.pop_front();
+  } else if (composed.size == 0) {
+    composed = next_transport_packet(now, session, buffer);
+  }
+  if (composed.size == 0) return end_burst();
+  session.tx_bytes += composed.size;
+  if (composed.counts_as_activity && !std::exchange(burst.has_reported_use, true))
+    paths_.handle_sent(now, now, session);
+  auto transmit = seal(now, session, burst.route, composed.size, slot);
+  if (!transmit) return end_burst();
+  transmit->source = burst.source;
+  burst.wake_count = sessions_.wake_count();
+  const std::size_t limit = burst.scope == SendTurn::Scope::kOnePacket ? 1 : kBurstPacketsMax;
+  const bool has_more = session.has_backlog(now) || !session.packets.empty() ||
+                        !session.frames.empty() || !session.outgoing_fragments.empty();
+  return ++burst.packets < limit && has_more ? transmit : end_burst(transmit);
+}
 
-  Channels::Packet packet = LinkRepairManager::next_packet(now, *session);
-  if (!packet.permit.allows_bulk) return std::nullopt;
-  packet.frame_bytes = burst_->frame_bytes;
-  const Bytes out = slot.subspan(wireguard::kDataHeaderBytes, kStreamFrameMax);
-  std::size_t size = messaging_.write_frames(now, *session, packet, out.first(packet.frame_bytes));
-  if (size == 0) return std::nullopt;
-  PeerLink& link = *session->link();
-  constexpr std::size_t kAckEnd = kFramesMax - PeerLink::kNumberedBytes;
-  if (size < kAckEnd) size += link.write_ack(now, out.first(kAckEnd).subspan(size));
-  size = link.number_stream_packet(now, {burst_->overhead_bytes, packet.has_more, {}}, size, out);
-  session->tx_bytes += size;
-  const auto sealed = device_.seal(now, session->handle, out.first(size), slot);
-  if (!sealed) return std::nullopt;
-  burst_->transmit.size = *sealed;
-  return burst_->transmit;
+// Managed IP packets and KCP segments differ in size, so mixing them would defeat GSO. The kind
+// that has sent less therefore leads the burst, and the other kind adds only its sparse flows.
+PacketBuilder::Composed PacketBuilder::next_data(Instant now, Session& session, bool throttle_bulk,
+                                                 Bytes out) {
+  Burst& burst = *burst_;
+  if (burst.packets == 0) queue_hub_frames(now, session);
+  Composed composed;
+  const auto write = [&](bool is_ip, bool is_sparse_only) {
+    composed = is_ip ? next_repaired(now, session, is_sparse_only, out)
+                     : next_packet(now, session, is_sparse_only, out);
+    return composed.size > 0 || !session.outgoing_fragments.empty();
+  };
+  // On a slow path, many sparse flows could use up the whole rate, so the leader gets one packet
+  // before them. Heartbeats, votes and lock messages do not wait even for that.
+  const bool is_urgent = burst.scope == SendTurn::Scope::kOnePacket || has_sendable_frame(session);
+  const bool is_other_next = burst.packets > 0 || (burst.is_ip_leading && is_urgent);
+  if (is_other_next && !burst.has_served_other) {
+    if (write(!burst.is_ip_leading, true)) return composed;
+    burst.has_served_other = true;
+  }
+  // A sparse packet that runs ahead of the pacer does not count toward the share of its kind.
+  const bool is_paced = !throttle_bulk && session.link() && session.link()->path().may_send(now);
+  if (!write(burst.is_ip_leading, throttle_bulk)) {
+    // A kind with nothing to send saves no credit, with which it would later block the other.
+    if (is_paced) session.repair->ip_credit = 0;
+    if (!write(!burst.is_ip_leading, throttle_bulk)) return {};
+    burst.is_ip_leading = !burst.is_ip_leading;
+    burst.has_served_other = true;
+  }
+  if (is_paced) session.repair->ip_credit += burst.is_ip_leading ? -1 : 1;
+  return composed;
+}
+
+void PacketBuilder::queue_hub_frames(Instant now, Session& session) {
+  if (!session.is_to_hub() || !session.is_ready()) return;
+  if (hub_client_.is_register_due(now, session))
+    hub_client_.send_register(now, session, status_.links(now));
+  hub_client_.send_due_heartbeat(now, session);
+}
+
+void PacketBuilder::report_large_packet(Instant now, Session& session) {
+  if (!std::exchange(burst_->has_reported_large, true)) paths_.start_mtu_discovery(now, session);
 }
 
 PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& session,
@@ -265,17 +301,18 @@ PacketBuilder::Composed PacketBuilder::next_repaired(Instant now, Session& sessi
   if (!session.link()) return {};
   const std::uint64_t drops_before = session.link()->queue_drops();
   const std::size_t size =
-      session.link()->write_repaired(now, out, paths_.overhead_to(*session.route), throttle_bulk);
+      session.link()->write_repaired(now, out, burst_->overhead_bytes, throttle_bulk);
   out_.count_drop(DropReason::kCongestion, session.link()->queue_drops() - drops_before);
+  if (size == 0) return {};
   if (sessions_.is_signaling_only(session)) return {};  // counts as lost
-  if (size > kSafePlaintextBytes) paths_.start_mtu_discovery(now, session);
-  if (size == 0 ||
-      size <= paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0))
-    return {.size = size, .counts_as_activity = size > 0};
+  if (size > kSafePlaintextBytes) report_large_packet(now, session);
+  std::size_t& size_max = burst_->repaired_bytes_max;
+  if (size_max == 0)
+    size_max = paths_.mtu_to(session) + (session.is_managed() ? PeerLink::kOverheadBytes : 0);
+  if (size <= size_max) return {.size = size, .counts_as_activity = true};
   // The MTU fell after the packet was queued. Discarding it would leave TCP to its backed-off
   // timer.
-  sessions_.push_fragments(session, out.first(size),
-                           std::min(paths_.frame_capacity(session), kFramesMax));
+  sessions_.push_fragments(session, out.first(size), std::min(burst_->frame_capacity, kFramesMax));
   return {.counts_as_activity = true};
 }
 
@@ -285,10 +322,9 @@ PacketBuilder::Composed PacketBuilder::next_transport_packet(Instant now, Sessio
   PeerLink* const link = session.link();
   if (!link) return {};
   const auto ack_at = link->path().next_ack();
-  const std::size_t size =
-      ack_at && *ack_at <= now
-          ? link->write_ack(now, out)
-          : link->write_copy_or_probe(now, out, paths_.overhead_to(*session.route));
+  const std::size_t size = ack_at && *ack_at <= now
+                               ? link->write_ack(now, out)
+                               : link->write_copy_or_probe(now, out, burst_->overhead_bytes);
   // With expired keys, treat it as lost. Otherwise probes would pile up behind the handshake, evict
   // staged data, and leave in one burst.
   if (size > 0 && !has_sending_keys(now, session)) {
@@ -309,8 +345,8 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   // A reply to a repeated HELLO stops counting as unanswered once it is written.
   const bool repeats_hello = session.hello.is_unanswered();
   // Every session between peers starts with a large HELLO, which says nothing about its traffic.
-  const bool greets_peer =
-      session.hello.is_due(now) && PathManager::has_agent(session) && !session.is_to_hub();
+  const bool has_hello = session.hello.is_due(now);
+  const bool greets_peer = has_hello && PathManager::has_agent(session) && !session.is_to_hub();
   Composed composed;
   // When IP packets and KCP streams share a rate limit, each goes first half of the time.
   const bool is_ip_first =
@@ -330,8 +366,10 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   }
   const ConstBytes plaintext =
       standalone.empty() ? ConstBytes(out).first(composed.size) : ConstBytes(standalone);
-  if (composed.size > kSafePlaintextBytes && !greets_peer) paths_.start_mtu_discovery(now, session);
-  const std::size_t path = repeats_hello ? kSafePlaintextBytes : paths_.frame_capacity(session);
+  if (composed.size > kSafePlaintextBytes && !greets_peer) report_large_packet(now, session);
+  // Writing a HELLO changes what counts as unanswered, and with it the capacity.
+  if (has_hello) burst_->frame_capacity = paths_.frame_capacity(session);
+  const std::size_t path = repeats_hello ? kSafePlaintextBytes : burst_->frame_capacity;
   if (composed.size > (session.wg_client ? out.size() : std::min(path, out.size()))) {
     if (!session.wg_client)
       sessions_.push_fragments(session, plaintext, std::min(path, kFramesMax));
@@ -367,10 +405,10 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   // A queued frame may end the session, so the ACK goes first.
   if (has_sendable_frame(session) && session.link())
     size += session.link()->write_ack(now, rest(kFramesMax));
-  size += write_queued_frames(now, session, out.first(kFramesMax).subspan(size));
+  size += write_queued_frames(session, out.first(kFramesMax).subspan(size));
   Channels::Packet packet = LinkRepairManager::next_packet(now, session);
   packet.permit.allows_bulk &= !throttle_bulk;
-  packet.frame_bytes = stream_frame_bytes(session);
+  packet.frame_bytes = burst_->stream_frame_bytes;
   Bytes messages = rest(size == 0 ? kStreamFrameMax : kFramesMax);
   packet.is_control_only = sessions_.is_signaling_only(session);
   messages = messages.first(messaging_.write_frames(now, session, packet, messages));
@@ -382,25 +420,17 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
     size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);
   if (size > 0 && session.link()) size += session.link()->write_ack(now, rest(kFramesMax));
   if (packet.needs_number) {
-    size = link_repair_.use_link(now, session, paths_.rtt(session))
-               .number_stream_packet(now,
-                                     {paths_.overhead_to(*session.route), packet.has_more,
-                                      session.is_managed() ? messages : Bytes()},
-                                     size, out);
+    if (burst_->packets == 0 || !session.link())
+      link_repair_.use_link(now, session, paths_.rtt(session));
+    size = session.link()->number_stream_packet(
+        now, {burst_->overhead_bytes, packet.has_more, session.is_managed() ? messages : Bytes()},
+        size, out);
   }
   // A lone HELLO counts as use only on the side that requested the session.
-  return {.size = size,
-          .counts_as_activity = has_payload || (hello_size > 0 && session.wanted),
-          .has_more = has_payload && packet.has_more};
+  return {.size = size, .counts_as_activity = has_payload || (hello_size > 0 && session.wanted)};
 }
 
-std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, Bytes out) {
-  if (session.is_to_hub() && session.is_ready()) {
-    if (hub_client_.is_register_due(now, session)) {
-      hub_client_.send_register(now, session, status_.links(now));
-    }
-    hub_client_.send_due_heartbeat(now, session);
-  }
+std::size_t PacketBuilder::write_queued_frames(Session& session, Bytes out) {
   std::size_t size = 0;
   while (has_sendable_frame(session)) {
     const ByteVector& frame = session.frames.front();
@@ -410,12 +440,6 @@ std::size_t PacketBuilder::write_queued_frames(Instant now, Session& session, By
     session.frames.pop_front();
   }
   return size;
-}
-
-std::size_t PacketBuilder::stream_frame_bytes(const Session& session) const {
-  const std::size_t known_capacity =
-      paths_.mtu_is_known(session) ? paths_.frame_capacity(session) : 0;
-  return std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes;
 }
 
 std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out) {

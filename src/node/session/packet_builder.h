@@ -2,6 +2,10 @@
 // directly to its final position in the caller's buffer:
 //
 //   [ relay header, 16 bytes per relay | WireGuard header 16 | plaintext | tag 16 ]
+//
+// A session sends in bursts, which the driver can pass to the kernel in one piece (UDP GSO). A
+// burst ends when the session has nothing more that its pacer permits, so on a slow path it is one
+// packet.
 #pragma once
 #include "node/forwarding/connector.h"
 #include "node/gossip/cluster.h"
@@ -14,6 +18,9 @@ namespace ginnel::node {
 
 class PacketBuilder : Component {
  public:
+  /// The rest of the node gets a turn after this many packets, which fit one UDP GSO send.
+  static constexpr std::size_t kBurstPacketsMax = 44;
+
   PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
                 PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
                 LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
@@ -36,15 +43,14 @@ class PacketBuilder : Component {
 
   /// Returns the next WireGuard handshake message or keepalive.
   std::optional<Transmit> poll_device(Instant now, Bytes slot);
-  /// Returns the session's next probe or data packet.
-  std::optional<Transmit> poll_session(Instant now, Session& session, Bytes slot);
-  /// A packet from poll_session() starts a burst if nothing but more KCP data for the same direct
-  /// path is waiting. This returns the rest of the burst without deciding anything again, and
-  /// nullopt once it has ended. Call it before the other two.
+  /// Begins a session's turn. Returns its first packet, or nullopt if it has nothing to send.
+  std::optional<Transmit> start_burst(Instant now, const SendTurn& turn, Bytes slot);
+  /// Returns the next packet of the current burst, or nullopt once that has ended. Call it before
+  /// the other two.
   std::optional<Transmit> poll_burst(Instant now, Bytes slot);
   /// Sets the source address of the burst that has just started, if any.
   void set_burst_source(const Address& source) {
-    if (burst_) burst_->transmit.source = source;
+    if (burst_) burst_->source = source;
   }
   /// Queues a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed);
@@ -65,31 +71,42 @@ class PacketBuilder : Component {
   struct Composed {
     std::size_t size = 0;
     bool counts_as_activity = false;  // contains more than gossip
-    bool has_more = false;            // KCP data is still waiting
   };
-  // What was decided for the first packet of a burst.
   struct Burst {
+    // Decided at the start.
     wireguard::PeerHandle session;
+    SendTurn::Scope scope = SendTurn::Scope::kAll;
     Instant at;
-    Transmit transmit;
-    std::size_t frame_bytes = 0;
-    std::size_t overhead_bytes = 0;
-    std::size_t packets = 1;
+    wireguard::Route route;
+    Address source{};
+    std::size_t overhead_bytes = 0;      // per packet, see PathManager::overhead_to()
+    std::size_t frame_capacity = 0;      // bytes
+    std::size_t stream_frame_bytes = 0;  // for bulk KCP streams
+    std::size_t repaired_bytes_max = 0;  // 0 until a REPAIRED frame needs it
+
+    std::size_t packets = 0;          // sent so far
+    std::uint64_t wake_count = 0;     // of the session table, after the last packet
+    bool is_ip_leading = false;       // managed IP packets, and not the KCP streams
+    bool has_served_other = false;    // the kind that does not lead has no sparse packet left
+    bool has_reported_use = false;    // to the path agent
+    bool has_reported_large = false;  // to MTU discovery
   };
 
   bool has_sending_keys(Instant now, const Session& session) const;
   std::optional<Transmit> poll_probe(Instant now, Session& session, Bytes slot);
   void hold_traffic(Instant now, Session& session);
   bool has_sendable_frame(const Session& session) const;
-  // `throttle_bulk`: a relay's rate limit is exhausted, so only sparse flows may send.
+  // These work on the current burst. With `throttle_bulk`, only sparse flows may send.
+  std::optional<Transmit> next_in_burst(Instant now, Session& session, Bytes slot);
+  Composed next_data(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed next_repaired(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed next_packet(Instant now, Session& session, bool throttle_bulk, Bytes out);
   Composed compose(Instant now, Session& session, bool throttle_bulk, Bytes out);
-  std::size_t write_queued_frames(Instant now, Session& session, Bytes out);
-  bool can_burst(const Session& session) const;
-  std::optional<Transmit> next_in_burst(Instant now, Bytes slot);
-  std::size_t stream_frame_bytes(const Session& session) const;
   Composed next_transport_packet(Instant now, Session& session, Bytes out);
+  void report_large_packet(Instant now, Session& session);
+
+  void queue_hub_frames(Instant now, Session& session);
+  std::size_t write_queued_frames(Session& session, Bytes out);
   std::size_t write_hello(Instant now, Session& session, Bytes out);
   std::optional<Transmit> seal(Instant now, Session& session, const wireguard::Route& route,
                                std::size_t plaintext_size, Bytes slot);

@@ -175,10 +175,12 @@ std::size_t PeerLink::append_number(Instant now, std::size_t size, std::size_t o
   return size;
 }
 
+bool PeerLink::is_backlogged(Instant now) const {
+  return now < streams_backlogged_until_ || (sender_ && sender_->has_packet(now));
+}
+
 void PeerLink::on_packet_sent(Instant now, std::size_t bytes) {
-  const bool is_backlogged =
-      now < streams_backlogged_until_ || (sender_ && sender_->has_packet(now));
-  path_.on_packet_sent(now, bytes, !is_backlogged);
+  path_.on_packet_sent(now, bytes, !is_backlogged(now));
   wants_rtt_sample_ = false;
   last_active_ = now;
 }

@@ -67,6 +67,9 @@ class PeerLink {
   std::size_t write_copy_or_probe(Instant now, Bytes out, std::size_t overhead_bytes);
   std::size_t write_ack(Instant now, Bytes out);
 
+  // Whether IP packets are queued, or the KCP streams had more data after their last packet.
+  bool is_backlogged(Instant now) const;
+
   struct StreamPacket {
     std::size_t overhead_bytes = 0;
     bool has_more = false;  // the KCP streams have data waiting

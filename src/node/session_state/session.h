@@ -122,7 +122,7 @@ struct SessionRepair {
   Instant loss_reported_at;
   std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
   Instant last_loss;                         // reported by the peer or detected here
-  bool is_ip_next = true;
+  std::int32_t ip_credit = 0;     // packets by which the KCP streams are ahead of IP traffic
   std::uint32_t lost = 0;         // numbered packets; wraps
   std::uint64_t sent_before = 0;  // packets, when repair started
   RepairInfo info;                // at the start or end of the last repair
@@ -207,6 +207,10 @@ struct Session {
   // See Channels::waiting_control().
   std::optional<wire::ControlType> waiting_control(std::uint32_t stream) const {
     return has_streams() ? messages.channels->waiting_control(stream) : std::nullopt;
+  }
+  // Returns true if data is known to wait for the scheduler, the pacer or the congestion window.
+  bool has_backlog(Instant now) const {
+    return packets.size() > 1 || (link() && link()->is_backlogged(now));
   }
   bool has_pending_data() const { return messages.awaits_peer || !packets.empty(); }
   // Returns the RTT to a hub, or nullopt for a peer, whose RTT is measured by its path agent.

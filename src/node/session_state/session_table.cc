@@ -5,6 +5,16 @@
 #include "node/common/route.h"
 
 namespace ginnel::node {
+namespace {
+
+// `handles` must not be empty.
+wireguard::PeerHandle next_in_cycle(const std::set<wireguard::PeerHandle>& handles,
+                                    wireguard::PeerHandle last) {
+  const auto next = handles.upper_bound(last);
+  return next == handles.end() ? *handles.begin() : *next;
+}
+
+}  // namespace
 
 Session* SessionTable::find(wireguard::PeerHandle handle) const {
   if (last_found_ && last_found_->handle == handle) return last_found_;
@@ -137,13 +147,23 @@ void SessionTable::handle_urgent_sent(const Session& session) {
   if (session.frames.empty() && session.outgoing_fragments.empty()) urgent_.erase(it);
 }
 
-std::optional<wireguard::PeerHandle> SessionTable::next_ready() {
+std::optional<SendTurn> SessionTable::next_ready(Instant now) {
   if (is_turn_spent()) return std::nullopt;
   polls_ = ready_.size() > kFewSessions ? polls_ + 1 : 0;
   if (ready_.empty()) return std::nullopt;
-  auto next = ready_.upper_bound(last_served_);
-  if (next == ready_.end()) next = ready_.begin();
-  return last_served_ = *next;
+  Session* const next = find(next_in_cycle(ready_, last_served_));
+  woken_.erase(next->handle);
+  if (woken_.empty() || overtakers_ == kOvertakersMax || !next->has_backlog(now)) {
+    overtakers_ = 0;
+    last_served_ = next->handle;
+    return SendTurn{next, SendTurn::Scope::kAll};
+  }
+  ++overtakers_;
+  last_overtaker_ = next_in_cycle(woken_, last_overtaker_);
+  woken_.erase(last_overtaker_);
+  Session* const woken = find(last_overtaker_);
+  return SendTurn{woken,
+                  woken->has_backlog(now) ? SendTurn::Scope::kSparse : SendTurn::Scope::kAll};
 }
 
 void SessionTable::set_deadline(const Session& session, std::optional<Instant> at) {

@@ -26,15 +26,29 @@ enum class Urgency : std::uint8_t {
   kStreams,  // all that it may send, since a control message waits for those before it
 };
 
+// A session's chance to send one burst.
+struct SendTurn {
+  enum class Scope : std::uint8_t {
+    kOnePacket,  // the session was expedited
+    kSparse,     // only frames, ACKs and sparse flows; the session stays ready for the rest
+    kAll,
+  };
+  Session* session = nullptr;
+  Scope scope = Scope::kAll;
+};
+
 class SessionTable {
  public:
   using OwnedMap = std::map<wireguard::PeerHandle, std::unique_ptr<Session>>;
   using Index = std::map<wireguard::PeerHandle, Session*>;
 
-  // While more than kFewSessions are ready, next_ready() yields after kPollsPerTurn calls. The
-  // driver thus reads the socket during a fan-out, whose ACKs also arrive in small batches.
+  // While more than kFewSessions are ready, next_ready() yields after kPollsPerTurn polls, each of
+  // which is a call or a further packet of a burst. The driver thus reads the socket during a
+  // fan-out, whose ACKs also arrive in small batches.
   static constexpr std::size_t kFewSessions = 16;
   static constexpr std::size_t kPollsPerTurn = 128;
+  // At most this many sessions go ahead of one bulk burst, so that they cannot starve it.
+  static constexpr std::size_t kOvertakersMax = 16;
 
   explicit SessionTable(std::uint64_t own_epoch,
                         std::size_t window_budget_bytes = window_budget_for_memory(0))
@@ -98,19 +112,29 @@ class SessionTable {
 
   // --- Scheduling
   void wake(const Session& session) {
-    if (!session.is_closed) ready_.insert(session.handle);
+    if (session.is_closed) return;
+    ready_.insert(session.handle);
+    woken_.insert(session.handle);
+    ++wake_count_;
   }
+  // Changes whenever a session may have something new to send.
+  std::uint64_t wake_count() const { return wake_count_; }
   // Wakes a session that has something to send whose delay would look like a failure.
   void expedite(const Session& session, Urgency urgency);
   // Returns an expedited session, until it has sent what is urgent or is marked idle.
   Session* next_urgent() const { return urgent_.empty() ? nullptr : find(urgent_.begin()->first); }
   void handle_urgent_sent(const Session& session);
   // Returns ready sessions in round-robin order, until each is marked idle or the turn is spent.
-  std::optional<wireguard::PeerHandle> next_ready();
+  // Before a session with a backlog gets its burst, the sessions that were woken since their last
+  // turn send their sparse traffic, like the new flows of FQ-CoDel (RFC 8290 section 4.2).
+  std::optional<SendTurn> next_ready(Instant now);
+  // Call for each packet of a burst after the first.
+  void count_burst_packet() { ++polls_; }
   bool is_turn_spent() const { return ready_.size() > kFewSessions && polls_ >= kPollsPerTurn; }
   void start_turn() { polls_ = 0; }
   void mark_idle(wireguard::PeerHandle handle) {
     ready_.erase(handle);
+    woken_.erase(handle);
     urgent_.erase(handle);
   }
   const std::set<wireguard::PeerHandle>& ready() const { return ready_; }
@@ -182,8 +206,12 @@ class SessionTable {
   std::map<wireguard::Route, wireguard::PeerHandle> by_route_;
   std::set<wireguard::PeerHandle> ready_;
   std::map<wireguard::PeerHandle, Urgency> urgent_;  // a subset of ready_
-  std::size_t polls_ = 0;                            // in this turn
-  wireguard::PeerHandle last_served_;                // round-robin cursor
+  std::set<wireguard::PeerHandle> woken_;            // since their last turn; a subset of ready_
+  std::uint64_t wake_count_ = 0;
+  std::size_t overtakers_ = 0;            // since the last round-robin turn
+  wireguard::PeerHandle last_overtaker_;  // round-robin cursor in woken_
+  std::size_t polls_ = 0;                 // in this turn
+  wireguard::PeerHandle last_served_;     // round-robin cursor
   DeadlineQueue<wireguard::PeerHandle> deadlines_;
   std::shared_ptr<dataplane::ActivePeers> active_ = std::make_shared<dataplane::ActivePeers>();
   std::map<Id, Losses> losses_;

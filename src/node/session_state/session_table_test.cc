@@ -49,7 +49,7 @@ TEST(SessionTable, ClosedSessionIsInert) {
   EXPECT_FALSE(table.push_frame(closed, wire::Goodbye{}));
   EXPECT_FALSE(closed.is_ready());
   EXPECT_EQ(table.find(Id()), &successor);
-  EXPECT_FALSE(table.next_ready());
+  EXPECT_FALSE(table.next_ready({}));
   EXPECT_FALSE(table.next_deadline());
   EXPECT_TRUE(table.hubs().empty());
 }
@@ -58,7 +58,7 @@ TEST(SessionTable, FanOutYieldsButExpeditedFramesDoNot) {
   SessionTable table(1);
   for (std::uint32_t i = 1; i <= 100; ++i) table.wake(table.add(wireguard::PeerHandle(i), {}));
   std::size_t polls = 0;
-  while (table.next_ready()) ++polls;
+  while (table.next_ready({})) ++polls;
   EXPECT_EQ(polls, SessionTable::kPollsPerTurn);
 
   Session& voter = *table.find(wireguard::PeerHandle(7));
@@ -71,7 +71,21 @@ TEST(SessionTable, FanOutYieldsButExpeditedFramesDoNot) {
   EXPECT_FALSE(table.next_urgent());
 
   table.start_turn();
-  EXPECT_TRUE(table.next_ready());
+  EXPECT_TRUE(table.next_ready({}));
+}
+
+TEST(SessionTable, SessionsThatKeepWakingDoNotStarveABacklog) {
+  SessionTable table(1);
+  Session& bulk = table.add(wireguard::PeerHandle(1), {});
+  bulk.packets.resize(100);
+  Session& chatty = table.add(wireguard::PeerHandle(2), {});
+  table.wake(bulk);
+  std::size_t overtakers = 0;
+  for (; overtakers < 1000; ++overtakers) {
+    table.wake(chatty);
+    if (table.next_ready({})->session == &bulk) break;
+  }
+  EXPECT_EQ(overtakers, SessionTable::kOvertakersMax);
 }
 
 }  // namespace
