@@ -126,21 +126,27 @@ void VirtualDataplane::enqueue_for_control(Instant now, const dataplane::RxEvent
 
 // --- Control thread
 
+// Like the daemon, this passes consecutive reports to the node as one batch.
 void VirtualDataplane::deliver_to_control(Instant now) {
+  std::vector<ByteVector> buffers;
+  std::vector<dataplane::RxEvent> reports;
+  const auto deliver_reports = [&] { control_.handle_reports(now, std::exchange(reports, {})); };
   while (!control_queue_.empty() && control_queue_.front().due <= now) {
     ControlItem item = *pop_front(control_queue_);
+    if (item.message) {
+      item.message->bytes = buffers.emplace_back(std::move(item.bytes));
+      reports.push_back(*item.message);
+      needs_publish_ |= item.message->kind == dataplane::RxEvent::Kind::kUnknownIndex;
+      continue;
+    }
+    deliver_reports();
     if (item.is_unrouted) {
       node_.handle_unrouted_packet(now, item.bytes);
-      continue;
-    }
-    if (!item.message) {
+    } else {
       node_.handle_tun_packet(now, item.bytes);
-      continue;
     }
-    item.message->bytes = item.bytes;
-    control_.handle_report(now, *item.message);
-    needs_publish_ |= item.message->kind == dataplane::RxEvent::Kind::kUnknownIndex;
   }
+  deliver_reports();
 }
 
 bool VirtualDataplane::handle(node::Event& event) {

@@ -187,16 +187,15 @@ std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& 
   }
   const std::size_t capacity = paths_.frame_capacity(session);
   const std::size_t known_capacity = paths_.mtu_is_known(session) ? capacity : 0;
-  burst_ = {
-      .session = session.handle,
-      .scope = turn.scope,
-      .at = now,
-      .route = *session.route,
-      .overhead_bytes = paths_.overhead_to(*session.route),
-      .frame_capacity = capacity,
-      .stream_frame_bytes =
-          std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes,
-      .is_ip_leading = session.link() && session.repair->ip_credit > 0};
+  burst_ = {.session = session.handle,
+            .scope = turn.scope,
+            .at = now,
+            .route = *session.route,
+            .overhead_bytes = paths_.overhead_to(*session.route),
+            .frame_capacity = capacity,
+            .stream_frame_bytes =
+                std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes,
+            .is_ip_leading = session.link() && session.repair->ip_credit > 0};
   return next_in_burst(now, session, slot);
 }
 

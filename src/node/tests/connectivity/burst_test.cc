@@ -1,4 +1,5 @@
-// The order and grouping of the datagrams that a busy node sends, and batches on the receiving side.
+// The order and grouping of the datagrams that a busy node sends, and batches on the receiving
+// side.
 #include <gtest/gtest.h>
 
 #include "dataplane/testing/packets.h"
@@ -175,7 +176,8 @@ TEST_F(NodeBurstTest, BurstsStaySmallOnSlowLink) {
   EXPECT_LE(std::ranges::max(runs()), 2u);
 }
 
-// A session with a hub is expedited whenever its pacer's timer expires, so its turns vary in length.
+// A session with a hub is expedited whenever its pacer's timer expires, so its turns vary in
+// length.
 TEST_F(NodeBurstTest, MessagesAndManagedPacketsShareAPath) {
   hub_->node->receiver().subscribe("data");
   receivers_ = {hub_};
