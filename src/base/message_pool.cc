@@ -1,5 +1,7 @@
 #include "base/message_pool.h"
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ginnel {

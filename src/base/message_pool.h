@@ -12,6 +12,8 @@
 #pragma once
 #include <atomic>
 #include <memory>
+#include <optional>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/instant.h"

@@ -35,7 +35,11 @@ class WindowBudget {
   void release(std::size_t bytes) { used_ -= bytes; }
   std::size_t used() const { return used_; }
   std::size_t limit() const { return limit_; }
-  std::size_t available() const { return limit_ - std::min(used_, limit_); }
+  // The limit for a holder that has charged `held` bytes: half of what the others leave. If n
+  // holders keep taking that, each converges to 1 / (n + 1) of the budget, and as much stays free.
+  std::size_t fair_share(std::size_t held) const {
+    return (limit_ - std::min(used_ - held, limit_)) / 2;
+  }
 
  private:
   const std::size_t limit_;
@@ -52,12 +56,7 @@ class WindowGrant {
   WindowGrant& operator=(const WindowGrant&) = delete;
 
   std::size_t bytes() const { return bytes_; }
-  // Half of what the others leave. If n holders keep taking that, each converges to 1 / (n + 1) of
-  // the budget, and as much stays free.
-  std::size_t fair_share() const {
-    if (!budget_) return 0;
-    return (budget_->limit() - std::min(budget_->used() - bytes_, budget_->limit())) / 2;
-  }
+  std::size_t fair_share() const { return budget_ ? budget_->fair_share(bytes_) : 0; }
   // May exceed fair_share() only to cover memory that was granted earlier and is still in use.
   void set(std::size_t bytes) {
     if (!budget_) return;

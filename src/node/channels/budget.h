@@ -111,9 +111,13 @@ class MemoryBudget {
     window_bytes_ -= bytes;
     if (shared_) shared_->windows.release(bytes);
   }
-  std::size_t window_available() const {
+  // For a peer that has charged `held` bytes. Unread segments cannot be taken back, and on a small
+  // server one peer's quota is half of the WindowBudget, so they get no more than a grant would.
+  std::size_t window_available(std::size_t held = 0) const {
     const std::size_t available = kWindowBytesMax - std::min(window_bytes_, kWindowBytesMax);
-    return shared_ ? std::min(available, shared_->windows.available()) : available;
+    if (!shared_) return available;
+    const std::size_t share = shared_->windows.fair_share(held);
+    return std::min(available, share - std::min(held, share));
   }
   // Records that a caller is waiting for space.
   void mark_exhausted() { exhausted_ = true; }
@@ -175,7 +179,10 @@ class PeerBudget {
     node_budget_.release_receive(bytes);
   }
   std::size_t send_available(std::size_t extra_quota = 0) const {
-    return excess(send_growth(), send_bytes_) + free_send_quota(extra_quota);
+    const std::size_t in_quota =
+        available(excess(send_bytes_, send_granted()), kPeerBytesMax + extra_quota,
+                  node_budget_.send_available());
+    return excess(send_growth(), send_bytes_) + in_quota;
   }
   void charge_window(std::size_t bytes) {
     const std::size_t before = window_charge();
@@ -188,7 +195,10 @@ class PeerBudget {
     settle_window(before);
   }
   std::size_t window_available() const {
-    return excess(receive_growth(), window_bytes_) + free_window_quota();
+    const std::size_t in_quota =
+        available(excess(window_bytes_, receive_granted()), kPeerWindowBytes,
+                  node_budget_.window_available(window_charge()));
+    return receive_growth(0) + in_quota;
   }
 
   // Each asks for a window of `bytes` more than the base size, for the next one or two
@@ -201,15 +211,20 @@ class PeerBudget {
   }
   // How many bytes a window may currently add to its base size.
   std::size_t send_growth() const { return growth_ ? growth_->send.allowed() : 0; }
-  std::size_t receive_growth() const { return growth_ ? growth_->receive.allowed() : 0; }
+  // The same for a stream that buffers `own` bytes. A reader may pause at any time, and its stream
+  // must then take no more than its base size from the quota. So it gets only the part of the grant
+  // that the peer's other streams have not filled.
+  std::size_t receive_growth(std::size_t own) const {
+    return growth_ ? excess(growth_->receive.allowed(), excess(window_bytes_, own)) : 0;
+  }
   std::optional<Instant> next_timeout() const {
     return growth_ ? std::optional(growth_->review_at) : std::nullopt;
   }
   void handle_timeout(Instant now) {
     if (!growth_ || now < growth_->review_at) return;
     change_growth(now, [&](Growth& growth) {
-      growth.send.review(send_bytes_, free_send_quota(0));
-      growth.receive.review(window_bytes_, free_window_quota());
+      growth.send.review(send_bytes_);
+      growth.receive.review(window_bytes_);
       growth.review_at = now + kGrantReviewInterval;
     });
     if (send_granted() == 0 && receive_granted() == 0) growth_.reset();
@@ -236,14 +251,6 @@ class PeerBudget {
   }
   std::size_t send_granted() const { return growth_ ? growth_->send.granted() : 0; }
   std::size_t receive_granted() const { return growth_ ? growth_->receive.granted() : 0; }
-  std::size_t free_send_quota(std::size_t extra_quota) const {
-    return available(excess(send_bytes_, send_granted()), kPeerBytesMax + extra_quota,
-                     node_budget_.send_available());
-  }
-  std::size_t free_window_quota() const {
-    return available(excess(window_bytes_, receive_granted()), kPeerWindowBytes,
-                     node_budget_.window_available());
-  }
   // What the node's budget holds for this peer.
   std::size_t send_charge() const {
     return std::min(excess(send_bytes_, send_granted()), kSendChargeMax);

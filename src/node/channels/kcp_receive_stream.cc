@@ -176,7 +176,8 @@ std::size_t KcpReceiveStream<Decoder>::backlog_bytes() const {
 
 template <class Decoder>
 std::size_t KcpReceiveStream<Decoder>::path_window() const {
-  return kChannelWindowMax + std::min<std::size_t>(growth_, budget_.receive_growth());
+  const std::size_t own = stored_cost_ + ready_bytes_ + charge_.bytes;
+  return kChannelWindowMax + std::min<std::size_t>(growth_, budget_.receive_growth(own));
 }
 
 // Follows the peer's remaining quota. A closed window always has a backlog, so pull() reopens it.

@@ -20,12 +20,11 @@ class WindowGrowth {
     allowed_ = std::max(allowed_, std::min(bytes, grant_.fair_share()));
     if (allowed_ > grant_.bytes()) grant_.set(allowed_);
   }
-  // A peer could fill a large window and then let it lapse. The grant therefore keeps covering the
-  // `buffered` bytes, except for those that fit into the peer's `free_quota`.
-  void review(std::size_t buffered, std::size_t free_quota) {
+  // When a fast reader pauses, its large window fills and then lapses. Those bytes would use up the
+  // quota that the peer's other streams need, so the grant keeps covering what is `buffered`.
+  void review(std::size_t buffered) {
     allowed_ = std::min(std::exchange(requested_, 0), grant_.fair_share());
-    const std::size_t covered = std::min(grant_.bytes(), buffered);
-    grant_.set(std::max(allowed_, covered - std::min(covered, free_quota)));
+    grant_.set(std::max(allowed_, std::min(grant_.bytes(), buffered)));
   }
 
   std::size_t allowed() const { return allowed_; }

@@ -34,6 +34,9 @@ class LongPath {
     updates_.permit.min_rtt = kRtt;
   }
 
+  // Leaves the current stream as it is, and continues with a new one.
+  void open_next_stream() { key_ = {KcpStreamKind::kStream, "bytes", ++streams_}; }
+
   // Returns the bytes that were read.
   std::size_t run_round_trip(bool is_reading, bool is_writing = true) {
     now_ = now_ + kRtt;
@@ -64,7 +67,8 @@ class LongPath {
     return true;
   }
 
-  const KcpStreamKey key_{KcpStreamKind::kStream, "bytes", 1};
+  std::uint32_t streams_ = 1;
+  KcpStreamKey key_{KcpStreamKind::kStream, "bytes", 1};
   const Payload chunk_ = std::make_shared<ByteVector>(kStreamChunkBytes);
   Instant now_{1'000'000'000};
   Channels sender_;
@@ -91,6 +95,20 @@ TEST(WindowGrowth, UnreadStreamKeepsItsBaseWindow) {
   EXPECT_EQ(sender.windows.used(), 0u);
 }
 
+// Three base windows leave a quarter of the peer's quota, however large the windows had grown.
+TEST(WindowGrowth, PausedFastStreamsLeaveTheQuotaToOthers) {
+  GrowingNode sender(256 << 20), receiver(256 << 20);
+  LongPath path(sender.budget, receiver.budget);
+  for (int paused = 0; paused < 3; ++paused) {
+    for (int i = 0; i < 4; ++i) path.run_round_trip(true);
+    EXPECT_GT(path.run_round_trip(true), kChannelWindowMax / 2) << paused;
+    for (int i = 0; i < 20; ++i) path.run_round_trip(false);
+    path.open_next_stream();
+  }
+  EXPECT_GT(receiver.windows.used(), kPeerWindowBytes);
+  EXPECT_LE(receiver.budget.window_bytes(), 3 * (kChannelWindowMax + 2 * kStreamChunkBytes));
+}
+
 // Release 0.3 has the base windows.
 TEST(WindowGrowth, SenderRespectsAReceiverThatDoesNotGrow) {
   GrowingNode sender(kSmallServerBytes);
@@ -102,18 +120,19 @@ TEST(WindowGrowth, SenderRespectsAReceiverThatDoesNotGrow) {
   EXPECT_LE(read, kChannelWindowMax);
 }
 
-// Peers ask for any amount, fill what they get, and drain it or not.
-TEST(WindowGrowth, NoSequenceOfRequestsExceedsTheBudget) {
-  constexpr std::size_t kPeers = 12;
+// Peers ask for any amount, fill what they get, and drain it or not. Returns the most that they ever
+// held of a small server's budget.
+std::size_t peak_use_by(std::size_t peer_count) {
   GrowingNode node(kSmallServerBytes);
   std::deque<PeerBudget> peers;
-  for (std::size_t i = 0; i < kPeers; ++i) peers.emplace_back(node.budget);
-  std::array<std::size_t, kPeers> unread{};
+  for (std::size_t i = 0; i < peer_count; ++i) peers.emplace_back(node.budget);
+  std::vector<std::size_t> unread(peer_count);
+  std::size_t peak = 0;
   Rng rng = Rng::from_seed(1);
   Instant now{1'000'000'000};
   for (int step = 0; step < 20'000; ++step) {
     now = now + 20ms;
-    const auto i = static_cast<std::size_t>(rng.below(kPeers));
+    const auto i = static_cast<std::size_t>(rng.below(peer_count));
     const auto amount = static_cast<std::size_t>(rng.below(kGrownWindowMax));
     PeerBudget& peer = peers[i];
     peer.handle_timeout(now);
@@ -131,10 +150,21 @@ TEST(WindowGrowth, NoSequenceOfRequestsExceedsTheBudget) {
         unread[i] -= std::min(amount, unread[i]);
     }
     std::size_t buffered = 0;
-    for (std::size_t k = 0; k < kPeers; ++k) buffered += unread[k] + peers[k].send_bytes();
-    ASSERT_LE(buffered, node.windows.used() + node.budget.send_bytes()) << step;
-    ASSERT_LE(node.windows.used(), kSmallServerBytes + kPeers * kPeerGuaranteedBytes) << step;
+    for (std::size_t k = 0; k < peer_count; ++k) buffered += unread[k] + peers[k].send_bytes();
+    EXPECT_LE(buffered, node.windows.used() + node.budget.send_bytes()) << step;
+    if (::testing::Test::HasFailure()) break;
+    peak = std::max(peak, node.windows.used());
   }
+  return peak;
+}
+
+TEST(WindowGrowth, NoSequenceOfRequestsExceedsTheBudget) {
+  EXPECT_LE(peak_use_by(12), kSmallServerBytes + 12 * kPeerGuaranteedBytes);
+}
+
+// Its two grants and its unread segments each take at most half of what is left.
+TEST(WindowGrowth, OnePeerCannotExhaustTheBudget) {
+  EXPECT_LE(peak_use_by(1), kSmallServerBytes / 8 * 7);
 }
 
 }  // namespace

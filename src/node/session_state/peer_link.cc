@@ -1,6 +1,7 @@
 #include "node/session_state/peer_link.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/timers.h"

@@ -2,6 +2,7 @@
 // time, up to a limit that may change.
 #pragma once
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <memory>
 #include <vector>
