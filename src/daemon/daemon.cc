@@ -440,6 +440,7 @@ const DropLog& Daemon::sample_drops() {
 }
 
 void Daemon::trim_memory() {
+  if (runtime::Forwarder* const plane = engine_.forwarding()) plane->trim();
   trim_heap();
   loop().set(memory_alarm_, io::now() + kHeapTrimInterval);
 }

@@ -80,7 +80,6 @@ dataplane::ForwardingCounters ForwardingPlane::counters() const {
 void ForwardingPlane::publish() {
   control_.publish(*threads_);
   threads_->collect();
-  threads_->control_queue().trim(io::now());
 }
 
 }  // namespace ginnel::daemon

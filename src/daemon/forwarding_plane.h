@@ -28,6 +28,7 @@ class ForwardingPlane final : public runtime::Forwarder {
   void receive() override;
   bool handle(node::Event& event) override;
   void publish() override;
+  void trim() override { threads_->control_queue().trim(); }
   void write_tun() override;
   // Calls the handler once when the TUN device was deleted.
   void on_device_gone(std::function<void()> handler) { device_gone_ = std::move(handler); }

@@ -120,8 +120,8 @@ TEST(WindowGrowth, SenderRespectsAReceiverThatDoesNotGrow) {
   EXPECT_LE(read, kChannelWindowMax);
 }
 
-// Peers ask for any amount, fill what they get, and drain it or not. Returns the most that they ever
-// held of a small server's budget.
+// Peers ask for any amount, fill what they get, and drain it or not. Returns the most that they
+// ever held of a small server's budget.
 std::size_t peak_use_by(std::size_t peer_count) {
   GrowingNode node(kSmallServerBytes);
   std::deque<PeerBudget> peers;

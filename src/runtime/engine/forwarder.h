@@ -27,6 +27,8 @@ class Forwarder {
   virtual void publish() = 0;
   // Flushes the core's packets for this host.
   virtual void write_tun() = 0;
+  // Returns the memory of unused buffers to the kernel.
+  virtual void trim() = 0;
   virtual dataplane::ForwardingCounters counters() const = 0;
 };
 

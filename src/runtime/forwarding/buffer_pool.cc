@@ -21,8 +21,7 @@ std::byte* BufferPool::acquire() {
   const auto bit = static_cast<std::size_t>(std::countr_one(in_use_[word]));
   in_use_[word] |= std::uint64_t{1} << bit;
   const std::size_t index = word * kWordBits + bit;
-  peak_ = std::max(peak_, index + 1);
-  resident_ = std::max(resident_, peak_);
+  resident_ = std::max(resident_, index + 1);
   return memory_.get() + index * kBufferBytes;
 }
 
@@ -33,14 +32,13 @@ void BufferPool::release(const std::byte* buffer) {
 }
 
 void BufferPool::trim() {
-  io::discard_pages(Bytes(memory_.get(), resident_bytes()).subspan(peak_ * kBufferBytes));
-  resident_ = peak_;
-  // The buffers that are still in use count for the next interval too.
-  peak_ = 0;
+  std::size_t kept = 0;
   for (std::size_t word = 0; word < in_use_.size(); ++word) {
     if (in_use_[word] == 0) continue;
-    peak_ = word * kWordBits + static_cast<std::size_t>(std::bit_width(in_use_[word]));
+    kept = word * kWordBits + static_cast<std::size_t>(std::bit_width(in_use_[word]));
   }
+  io::discard_pages(Bytes(memory_.get(), resident_bytes()).subspan(kept * kBufferBytes));
+  resident_ = kept;
 }
 
 }  // namespace ginnel::forwarding

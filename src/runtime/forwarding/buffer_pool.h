@@ -22,7 +22,7 @@ class BufferPool {
   // Returns kBufferBytes of unspecified content, aligned as by `new`. Requires available() > 0.
   std::byte* acquire();
   void release(const std::byte* buffer);
-  // Returns to the kernel the buffers above the highest one that was used since the previous call.
+  // Returns to the kernel the buffers above the highest one that is in use.
   void trim();
 
   std::size_t available() const { return available_; }
@@ -35,8 +35,7 @@ class BufferPool {
   std::unique_ptr<std::byte[]> memory_;  // uninitialized, so unused pages are not committed
   std::vector<std::uint64_t> in_use_;    // one bit per buffer
   std::size_t available_;
-  std::size_t peak_ = 0;      // no buffer from this index on was used since the last trim()
-  std::size_t resident_ = 0;  // no buffer from this index on occupies memory; at least peak_
+  std::size_t resident_ = 0;  // no buffer from this index on occupies memory
 };
 
 }  // namespace ginnel::forwarding

@@ -194,9 +194,7 @@ bool ControlQueue::take_records() {
   return true;
 }
 
-void ControlQueue::trim(Instant now) {
-  if (now < trim_at_) return;
-  trim_at_ = now + kTrimDelay;
+void ControlQueue::trim() {
   const std::lock_guard lock(mutex_);
   pool_.trim();
 }

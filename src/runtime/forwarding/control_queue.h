@@ -32,8 +32,6 @@ inline constexpr std::size_t kItemBytesMax = 2048;
 // How long the wakeup for a deferrable item may be delayed, so that the heartbeats of many nodes
 // share one.
 inline constexpr Nanoseconds kWakeupDelayMax = 100ms;
-// How long a buffer must have been unused before its memory is returned to the kernel.
-inline constexpr Nanoseconds kTrimDelay = 2s;
 
 struct ControlItem {
   enum class Kind : std::uint8_t {
@@ -126,8 +124,8 @@ class ControlQueue {
   // Returns the next batch, which is from one subqueue and is valid until the next call. After an
   // empty one, fd() becomes readable with the next item.
   std::span<const ControlItem* const> take();
-  // Returns unused buffers to the kernel. Call often; it acts once per kTrimDelay.
-  void trim(Instant now);
+  // Returns unused buffers to the kernel. The next burst faults them in again, so call it rarely.
+  void trim();
 
   // Counts items, so each segment of a GSO packet is one.
   std::uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
@@ -153,7 +151,6 @@ class ControlQueue {
   std::vector<Bytes> records_;     // the current batch, with one entry per buffer
   std::vector<Buffer*> finished_;  // its buffers that have left their subqueue
   std::vector<const ControlItem*> batch_;
-  Instant trim_at_;
 };
 
 }  // namespace ginnel::forwarding

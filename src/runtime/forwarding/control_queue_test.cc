@@ -100,10 +100,8 @@ TEST_F(ControlQueueTest, MemoryFollowsTheLoad) {
   EXPECT_EQ(queue.resident_bytes(), 0u);
   const std::size_t bytes = fill(from_peer(1));
   drain();
-  queue.trim(Instant{});
-  queue.trim(Instant{} + kTrimDelay / 2);
   EXPECT_GE(queue.resident_bytes(), bytes);
-  queue.trim(Instant{} + kTrimDelay);
+  queue.trim();
   EXPECT_EQ(queue.resident_bytes(), 0u);
 }
 
@@ -131,14 +129,13 @@ TEST_F(ControlQueueTest, EveryItemArrivesIntactAndInOrderOrIsCounted) {
     threads.emplace_back(produce, std::ref(queue.add_producer()), i);
 
   std::array<std::uint32_t, kThreads * kPeersPerThread> last{};
-  Instant now;
   for (std::size_t taken = 0; taken + queue.dropped() < kThreads * kItems;) {
     // The last items may be dropped, which wakes nobody.
     if (!is_woken(10'000)) {
       ASSERT_EQ(taken + queue.dropped(), kThreads * kItems);
     }
     const auto batch = queue.take();
-    queue.trim(now = now + kTrimDelay);
+    queue.trim();
     for (const ControlItem* item : batch) {
       const std::uint32_t number = item->event.index.value();
       ASSERT_GT(number, std::exchange(last.at(item->event.peer.value()), number));

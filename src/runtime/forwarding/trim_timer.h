@@ -1,5 +1,6 @@
 // Tells a forwarding thread when to return the memory of its own buffers to the kernel. They are
-// sized for the largest batch, so after one transfer an idle thread would keep megabytes.
+// sized for the largest batch, so after one transfer an idle thread would keep megabytes. Only the
+// thread itself knows when they are empty, and a periodic request would wake it while it is idle.
 #pragma once
 #include <optional>
 
@@ -9,10 +10,12 @@ namespace ginnel::forwarding {
 
 class TrimTimer {
  public:
+  static constexpr Nanoseconds kDelay = 2s;
+
   // `bytes` is the part of the buffers that the batch has spanned. Heartbeats and other lone
   // packets touch only a page or two, which is not worth a wakeup.
   void record_batch(Instant now, std::size_t bytes) {
-    if (bytes > kItemBytesMax) due_ = now + kTrimDelay;
+    if (bytes > kItemBytesMax) due_ = now + kDelay;
   }
   // Returns true once after each busy period, and at the start.
   bool take_expired(Instant now) {
