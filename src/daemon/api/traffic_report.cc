@@ -35,7 +35,7 @@ std::string route_hint(const node::Node& node, const acl::Principal& from, const
 std::string resolution_problem(const node::Node& node, const acl::Principal& from,
                                const NameLookup::Answer& name) {
   const node::WgClientList::Client* client = node::find_client(node, from);
-  if (client && client->profile && client->profile->as<records::WgProfile>().dns.empty())
+  if (client && client->profile && !client->profile->as<records::WgProfile>().has_dns)
     return from.name + " was exported without DNS";
   std::string first;
   for (const Endpoint& resolver : name.resolvers) {

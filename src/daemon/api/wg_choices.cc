@@ -95,13 +95,11 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
   if (std::ranges::any_of(out.allowed_ips, is_exit)) {
     // The earlier DNS choices are not applied, but return if the client stops using the exit node.
     if (auto checked = check_exit_dns(request, settings); !checked) return Fail(checked.error());
-    out.dns = settings.dns;
   } else if (!choices.uses_dns) {
     settings.dns.clear();
     settings.warning.clear();  // it is about the gateway's resolver
   } else if (!settings.dns.empty()) {
     if (auto checked = check_outside_tunnel(request, out); !checked) return Fail(checked.error());
-    out.dns = settings.dns;
     add_fallback_resolvers(choices.fallback_resolvers, settings.dns);
     if (choices.fallback_resolvers.empty() && request.fallback_dns.empty()) {
       settings.notes.emplace_back(
@@ -109,7 +107,8 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
           "--fallback-dns IP or --no-dns avoids that");
     }
   }
-  // The choices must be stored even so. An empty list means that the ranges are unknown.
+  out.has_dns = !settings.dns.empty();
+  // Too many ranges would make the record invalid, and the choices would be lost with it.
   if (out.allowed_ips.size() > records::WgProfile::kRangesMax) out.allowed_ips.clear();
   return out;
 }

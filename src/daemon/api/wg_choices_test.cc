@@ -56,6 +56,7 @@ TEST(WgChoices, ResolversAreThoseLastChosenUnlessTheClientUsesAnExitNode) {
     }
     ASSERT_EQ(stored.uses_exit, uses_exit) << step;
     ASSERT_EQ(settings.dns, uses_exit ? offered_settings(true).dns : chosen) << step;
+    ASSERT_EQ(profile->has_dns, !settings.dns.empty()) << step;
     for (const char* unusable : {"192.168.7.1", "127.0.0.1", "dns.example"})
       ASSERT_EQ(std::ranges::count(settings.dns, unusable), 0) << step;
   }

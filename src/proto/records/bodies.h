@@ -358,16 +358,15 @@ struct WgChoices {
 // because the gateway, or the node that exported the client, may be gone when it is needed.
 struct WgProfile {
   static constexpr std::size_t kRangesMax = 2048;
-  static constexpr std::size_t kDnsEntriesMax = 256;
 
   Id id;
   crypto::SessionPublic key{};  // with `gateway`, the binding that this describes
   Id gateway{};
   WgChoices choices{};
-  std::vector<Prefix> allowed_ips{};
-  std::vector<std::string> dns{};  // the gateway's resolver and search domains, without fallbacks
+  std::vector<Prefix> allowed_ips{};  // empty if there were more than kRangesMax
+  bool has_dns = false;               // the client sends its queries to the gateway
   static auto fields(auto& x) {
-    return std::tie(x.id, x.key, x.gateway, x.choices, x.allowed_ips, x.dns);
+    return std::tie(x.id, x.key, x.gateway, x.choices, x.allowed_ips, x.has_dns);
   }
 };
 

@@ -91,8 +91,7 @@ struct LimitCheck {
            (x.endpoint.empty() || wire::is_host_port(x.endpoint));
   }
   bool operator()(const WgProfile& x) const {
-    return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax &&
-           x.dns.size() <= WgProfile::kDnsEntriesMax;
+    return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax;
   }
   // A later level is unreadable, so a node that is too old for it fails closed.
   bool operator()(const NetworkLevel& x) const { return x.level <= kNewestLevel; }

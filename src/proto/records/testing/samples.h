@@ -82,7 +82,7 @@ struct Samples {
                          hub_id,
                          {false, true, {Address::v4(192, 0, 2, 53)}, "hub.example.net:7700"},
                          {Prefix::make(Address::v4(10, 66, 0, 0), 112)},
-                         {"10.66.0.1", "home.ginnel.internal"}});
+                         true});
   }
 
   /// Returns the record set of `self` with only the hub's membership.
