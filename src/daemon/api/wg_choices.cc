@@ -93,6 +93,10 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
   }
 
   if (std::ranges::any_of(out.allowed_ips, is_exit)) {
+    if (request.no_exit) {
+      return Fail(export_usage_error(request, "the policy assigns an exit node to this client",
+                                     "omit --no-exit, or change the policy's [[route]]"));
+    }
     // The earlier DNS choices are not applied, but return if the client stops using the exit node.
     if (auto checked = check_exit_dns(request, settings); !checked) return Fail(checked.error());
   } else if (!choices.uses_dns) {

@@ -69,6 +69,14 @@ TEST(WgChoices, ExitNodeNeedsTheGatewaysResolver) {
   EXPECT_FALSE(apply_choices({}, {.uses_exit = true}, settings));
 }
 
+TEST(WgChoices, NoExitIsNotSilentlyOverriddenByThePolicy) {
+  doc::WgExport settings = offered_settings(true);
+  doc::WgExportRequest request;
+  EXPECT_TRUE(apply_choices(request, {}, settings));
+  request.no_exit = true;
+  EXPECT_FALSE(apply_choices(request, {}, settings));
+}
+
 TEST(WgChoices, MissingFallbackIsPointedOutAndNotFilledIn) {
   doc::WgExport settings = offered_settings(false);
   ASSERT_TRUE(apply_choices({}, {}, settings));
