@@ -15,11 +15,12 @@ constexpr Nanoseconds kResumeRetryDelay = 1s;
 
 }  // namespace
 
+// The daemon sets up the host before it sends anything, which can take longer than the retry delay.
+// The handshakes therefore wait for the first timeout, or the retry would leave with the original.
 void ClientEndpointCache::start(Instant now, ConstBytes stored) {
-  resume_until_ = now + kResumeTime;
   entries_ = records::decode<Entries>(stored).value_or(Entries());
   if (remove_closed()) schedule_save(now);
-  for (const auto& [key, entry] : entries_) resume(now, *find_tunnel(key), entry);
+  if (!entries_.empty()) resume_at_ = now;
 }
 
 void ClientEndpointCache::resume(Instant now, Session& session, const Entry& entry) {
@@ -36,7 +37,7 @@ void ClientEndpointCache::review(Instant now, const Session& session) {
   if (session.has_key_pair && remote) {
     const Entry current{*remote, sources_.for_data(*remote)};
     if (std::exchange(entries_[session.key], current) != current) schedule_save(now);
-  } else if (now >= resume_until_) {
+  } else if (!resume_at_ && now >= resume_until_) {
     // The client is gone, and its address may be somebody else's by the next start.
     if (entries_.erase(session.key) > 0) schedule_save(now);
   }
@@ -58,6 +59,13 @@ void ClientEndpointCache::schedule_save(Instant now) {
 }
 
 void ClientEndpointCache::handle_timeout(Instant now) {
+  if (std::exchange(resume_at_, std::nullopt)) {
+    resume_until_ = now + kResumeTime;
+    for (const auto& [key, entry] : entries_) {
+      Session* session = find_tunnel(key);
+      if (session && !session->has_key_pair) resume(now, *session, entry);
+    }
+  }
   if (!save_at_ || now < *save_at_) return;
   kClientEndpointSaveLimit.try_consume(now, save_bucket_);
   flush();

@@ -6,6 +6,7 @@
 #pragma once
 #include <map>
 
+#include "base/timers.h"
 #include "node/endpoints/source_selector.h"
 
 namespace ginnel::node {
@@ -22,13 +23,13 @@ class ClientEndpointCache : Component {
 
   ClientEndpointCache(const NodeContext& context, SourceSelector& sources)
       : Component(context), session_control_(context.services.session_control), sources_(sources) {}
-  // Call once the tunnels are open. Only those are dialed, so a revoked client is not.
+  // Call once the tunnels are open. The first timeout dials only those, so not a revoked client.
   void start(Instant now, ConstBytes stored);
 
   // Call when the session of a WireGuard client may have changed its route or its keys.
   void review(Instant now, const Session& session);
   void handle_timeout(Instant now);
-  std::optional<Instant> next_timeout() const { return save_at_; }
+  std::optional<Instant> next_timeout() const { return earlier(resume_at_, save_at_); }
   // Stores any unsaved change.
   void flush();
 
@@ -50,6 +51,7 @@ class ClientEndpointCache : Component {
   Service<SessionControl> session_control_;
   SourceSelector& sources_;
   Entries entries_;
+  std::optional<Instant> resume_at_;
   Instant resume_until_;
   std::optional<Instant> save_at_;
   Instant save_bucket_;

@@ -256,8 +256,13 @@ void Device::handle_late_response(Peer& peer, Instant now, const Response& messa
       !consume_response(old->handshake, local_, peer.keys.preshared, message))
     return;
   const Nanoseconds sample = now - old->sent_at;
+  const Nanoseconds spacing = peer.outstanding->sent_at - old->sent_at;
   receivers_.release(old->index);
   attempt.superseded.erase(old);
+  // Only retransmit_by() retries this early with a standard peer. If both initiations waited for a
+  // phone's radio to wake up, the phone has dropped the second as a flood. Otherwise its response
+  // is one spacing behind this one, so there is no reason to wait much longer.
+  if (peer.timing == Timing::kStandard) return retransmit_by(peer.handle, now + spacing * 5 / 4);
   // A single late response may only have waited out a pause.
   const auto previous = std::exchange(attempt.last_rtt_sample, sample);
   if (!previous) return;

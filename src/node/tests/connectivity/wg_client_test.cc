@@ -97,10 +97,11 @@ class WgClientInteropTest : public ::testing::Test {
   void run_until_idle() {
     for (bool more = true; more;) {
       drain_both();
-      more = !to_node_.empty() || !to_client_.empty();
+      more = !to_node_.empty() || (!to_client_.empty() && !is_radio_asleep_);
       for (auto& [to, bytes] : std::exchange(to_node_, {})) {
         node_->handle_datagram(now_, kSocket, client_endpoint_, bytes);
       }
+      if (is_radio_asleep_) continue;
       for (auto& [to, bytes] : std::exchange(to_client_, {})) client_receives(to, bytes);
     }
   }
@@ -155,6 +156,7 @@ class WgClientInteropTest : public ::testing::Test {
   StoredRecords disk_;
   std::uint64_t epoch_ = 1;
   bool loses_next_ = false;  // of the datagrams to the client
+  bool is_radio_asleep_ = false;  // the datagrams to the client wait, and then arrive together
   int endpoint_writes_ = 0;
   int node_received_ = 0, client_received_ = 0, frames_ = 0;
 };
@@ -231,7 +233,26 @@ TEST_F(WgClientInteropTest, ResumesWithinTwoSecondsOfEveryRestart) {
     client_sends();
     run(1ms);
     crash_and_restart(rng_.between(50ms, 5s));
+    now_ = now_ + rng_.between(0ms, 3s);  // the daemon sets up the host
+    drain_both();
+    node_->handle_timeout(now_);
     loses_next_ = rng_.below(2) == 0;
+    run(1500ms);
+    const int before = node_received_;
+    client_sends();
+    ASSERT_EQ(node_received_, before + 1) << "round " << round;
+  }
+}
+
+TEST_F(WgClientInteropTest, ResumesSoonAfterTheClientsRadioWakesUp) {
+  start();
+  client_sends();
+  for (int round = 0; round < 20; ++round) {
+    run(10s);
+    crash_and_restart();
+    is_radio_asleep_ = true;
+    run(rng_.between(0ms, 2560ms));  // the longest paging cycle of LTE
+    is_radio_asleep_ = false;
     run(1500ms);
     const int before = node_received_;
     client_sends();
