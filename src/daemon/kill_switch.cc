@@ -86,10 +86,11 @@ Result<void, Error> KillSwitch::block(Purpose purpose, const config::Config& con
   if (!must_connect && routes_.blocking_table() == routing_table_ + 1 && is_intact()) return {};
   const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
+  // routes.native_ipv6 does not apply yet. The accepted subnets are still unknown, and one with
+  // public IPv6 addresses would leak.
   Firewall firewall;
   firewall.scope = {.device = io::InterfaceIndex(1),  // loopback stands in for the tunnel
                     .uses_exit = true,
-                    .native_ipv6 = config.routes.native_ipv6,
                     .local = {config.routes.local.begin(), config.routes.local.end()},
                     .trusted_interfaces = config.tun.trusted_interfaces};
   firewall.host = HostLayout::analyze({network->interfaces, network->addresses, network->routes},

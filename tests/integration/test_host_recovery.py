@@ -185,6 +185,25 @@ def test_native_ipv6_bypasses_the_exit_node_except_for_dns(lab):
     lab.assert_blocked()
 
 
+def test_native_ipv6_exposes_no_accepted_subnet_and_no_dns(lab):
+    laptop, office, server = lab.laptop, "2001:db8:77::/48", "2001:db8:77::53"
+    configure(laptop, "routes.native_ipv6", "true")
+    lab.route(EVERYTHING[0], office)
+    assert lab.leaks(WEB[1], server) == WEB[1:]
+
+    # Another VPN takes a part of the IPv6 internet, as wg-quick does with a table of its own.
+    laptop.ns.ip(["tuntap add vpn0 mode tun", "link set vpn0 up", "route add ::/0 dev vpn0 table 99"])
+    laptop.ns.run("ip", "-6", "rule", "add", "to", "2001:db8:99::/48", "table", "99", "priority", "100")
+    with laptop.ns.socket(family_of(server)) as client:
+        client.sendto(b"data", ("2001:db8:99::1", 4444))
+        with pytest.raises(PermissionError):
+            client.sendto(b"query", ("2001:db8:99::1", 53))
+
+    laptop.cli("down", "--unblock")
+    laptop.cli("up", "--block-only")
+    assert not lab.leaks(server)
+
+
 def test_kill_switch_covers_boot(lab):
     laptop, link_local = lab.laptop, "169.254.169.254"
     lab.route(*EVERYTHING)

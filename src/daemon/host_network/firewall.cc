@@ -337,9 +337,12 @@ void TableWriter::egress_with_exit(Lifetime lifetime) {
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
   from(firewall_.own, drop("exit_leak"));
-  // block_dns() comes first. This range excludes the well-known NAT64 prefix, through which IPv4
-  // destinations would bypass the exit node too.
-  if (scope_.native_ipv6) rule("{} accept", to_route(kAllIpv6));
+  if (scope_.native_ipv6) {
+    // block_dns() covers only the uplinks, but IPv6 may also leave through another tunnel.
+    rule("{} {} {{ 53, 853 }} {}", to_route(kAllIpv6), kToPort, drop("dns_leak"));
+    // The range excludes the well-known NAT64 prefix, through which IPv4 would bypass too.
+    rule("{} accept", to_route(kAllIpv6));
+  }
   if (lifetime == Lifetime::kPersistent) stop_earlier_flows();
   rule("ct direction reply accept");
   // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH

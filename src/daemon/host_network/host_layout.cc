@@ -81,8 +81,7 @@ class LayoutBuilder {
     if (!is_routable(range)) return;
     if (route.gateway.is_unspecified() && is_public(range)) out_.public_lans.insert(range);
     const bool is_trusted_route = is_tunnel || !route.dynamic;
-    if (!is_trusted_route && !route.gateway.is_unspecified() &&
-        (is_covered(range, scope_.subnets) || is_for_exit(range)))
+    if (!is_trusted_route && !route.gateway.is_unspecified() && enters_tunnel(range))
       out_.overridden.emplace(range, links_[route.index].name);
     if (is_trusted_route) {
       if (is_main) static_routes_.emplace(route.index, range);
@@ -122,10 +121,9 @@ class LayoutBuilder {
     const bool is_assigned = !is_trusted(link, subnet);
     if (scope_.uses_exit && is_public(subnet) && (is_assigned || (link.tunnel && own.dynamic))) {
       if (is_assigned) out_.uplinks.insert(own.index);
-      if (is_for_exit(subnet)) {
-        if (subnet != Prefix::host(own.address)) out_.overridden.emplace(subnet, link.name);
-        return;
-      }
+      if (subnet != Prefix::host(own.address) && enters_tunnel(subnet))
+        out_.overridden.emplace(subnet, link.name);
+      return;
     }
     if (!is_assigned || !scope_.pins_overlay) add_overlay_lan(link, own, subnet);
     if (is_trusted(link)) out_.trusted_ranges.insert(subnet);
@@ -137,7 +135,8 @@ class LayoutBuilder {
     if (out_.uplinks.contains(own.index)) out_.uplink_subnets.insert(subnet);
   }
 
-  bool is_for_exit(const Prefix& range) const {
+  bool enters_tunnel(const Prefix& range) const {
+    if (is_covered(range, scope_.subnets)) return true;
     return scope_.uses_exit && is_public(range) && (range.address.is_v4() || !scope_.native_ipv6);
   }
 

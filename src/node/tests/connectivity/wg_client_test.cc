@@ -155,7 +155,7 @@ class WgClientInteropTest : public ::testing::Test {
   std::string notices_;
   StoredRecords disk_;
   std::uint64_t epoch_ = 1;
-  bool loses_next_ = false;  // of the datagrams to the client
+  bool loses_next_ = false;       // of the datagrams to the client
   bool is_radio_asleep_ = false;  // the datagrams to the client wait, and then arrive together
   int endpoint_writes_ = 0;
   int node_received_ = 0, client_received_ = 0, frames_ = 0;
