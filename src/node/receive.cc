@@ -191,12 +191,13 @@ void Node::handle_authenticated(Instant now, Instant arrived, Session& session,
                                 const wireguard::Route& from, const Address& local,
                                 Bytes plaintext) {
   session.rx_bytes += plaintext.size();
+  // A batch from the control queue can span some time. If we sent something in between, only its
+  // later packets show that the path still works.
   const bool continues_burst = inbound_.session == &session && inbound_.from == from &&
-                               inbound_.local == local && session.is_ready();
-  if (continues_burst && !is_probe(session, from, plaintext)) {
-    session.last_received = arrived;
+                               inbound_.local == local && session.last_received == arrived &&
+                               session.is_ready();
+  if (continues_burst && !is_probe(session, from, plaintext))
     return handle_plaintext(now, session, from, plaintext);
-  }
   end_inbound_burst(now);
   record_activity(arrived, session, from);
   if (is_probe(session, from, plaintext)) return answer_probe(now, session, from, local, plaintext);
