@@ -148,7 +148,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
   const auto is_busy = [](const wireguard::KeyPair* pair) {
     return pair->receive_stats().packets >= kTunables.meter.packets_min;
   };
-  if (std::ranges::none_of(session.key_pairs, is_busy)) return;
+  // A one-way sender receives little more than loss reports, which must bring repair back.
+  const bool is_aside = session.repair && session.repair->bypass.is_aside();
+  if (!is_aside && std::ranges::none_of(session.key_pairs, is_busy)) return;
   if (!repair_of(session).meter.is_due(now)) return;
   check_benefit(now, session, rtt);
   check_saturation(now, session, rtt);
@@ -164,7 +166,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
 void LinkRepairManager::check_benefit(Instant now, Session& session,
                                       std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
-  measure_total_rate(now);
+  measure_offloaded_rate(now);
   const BypassPolicy::Sample sample{
       .ip_bytes = repair.ip_bytes + session.traffic->sent_bytes.load(),
       .total_bytes = session.tx_total() + session.rx_total(),
@@ -190,14 +192,14 @@ void LinkRepairManager::check_benefit(Instant now, Session& session,
   if (has_high_rtt(session, rtt)) out_.forwarding_changed(session.handle);
 }
 
-void LinkRepairManager::measure_total_rate(Instant now) {
-  if (!load_.is_relieved(now) || now - total_rate_at_ < kTunables.bypass.speed_interval) return;
-  total_rate_at_ = now;
+void LinkRepairManager::measure_offloaded_rate(Instant now) {
+  if (!load_.is_relieved(now) || now - offloaded_rate_at_ < kTunables.bypass.speed_interval) return;
+  offloaded_rate_at_ = now;
   double total = 0;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->repair) total += session->repair->bypass.total_rate(now);
+    if (session->repair) total += session->repair->bypass.offloaded_rate(now);
   }
-  load_.set_total_rate(now, total);
+  load_.set_offloaded_rate(now, total);
 }
 
 // TCP fills the bottleneck queue, which delays and drops interactive packets. Managing it moves
@@ -242,6 +244,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
   SessionRepair& repair = repair_of(session);
   repair.loss_reported_at = repair.last_loss = now;
   if (is_overruled(session, IpMode::kLoss)) {
+    repair.bypass.on_loss_report();
     repair.info.loss = loss;  // in case the traffic slows down
     return;
   }

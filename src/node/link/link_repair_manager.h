@@ -51,7 +51,7 @@ class LinkRepairManager : Component {
   bool can_manage(const Session& session) const;
   bool needs_precaution(const Session& session, std::optional<Nanoseconds> rtt) const;
   void check_benefit(Instant now, Session& session, std::optional<Nanoseconds> rtt);
-  void measure_total_rate(Instant now);
+  void measure_offloaded_rate(Instant now);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_loss_report(Instant now, Session& session, wire::LossReport report,
                           std::optional<Nanoseconds> rtt);
@@ -65,7 +65,7 @@ class LinkRepairManager : Component {
   std::uint32_t socket_drops_ = 0;
   Instant overflow_at_;
   ControlLoad load_;
-  Instant total_rate_at_;
+  Instant offloaded_rate_at_;
 };
 
 }  // namespace ginnel::node

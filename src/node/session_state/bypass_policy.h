@@ -23,8 +23,8 @@ class ControlLoad {
   // `total` is the time that the thread has spent on anything but waiting for work. A node whose
   // driver never calls this is never saturated.
   void set_busy_time(Instant now, Nanoseconds total);
-  // `rate` is the traffic of all sessions, in bytes per second.
-  void set_total_rate(Instant now, double rate);
+  // `rate` is the sum of BypassPolicy::offloaded_rate() over all sessions.
+  void set_offloaded_rate(Instant now, double rate);
 
   // Whether the thread has been saturated in the last few seconds.
   bool is_saturated(Instant now) const { return now < saturated_until_; }
@@ -32,9 +32,10 @@ class ControlLoad {
   bool is_relieved(Instant now) const { return now < relieved_until_; }
 
   // Returns true if a lossy path may try to do without repair. One path goes first, and the others
-  // follow unless it calls postpone_trials().
+  // follow only if it passes.
   bool admit_trial(Instant now);
-  void postpone_trials(Instant until);
+  void on_trial_passed(Instant now);
+  void on_trial_failed(Instant now);
 
  private:
   Instant sampled_at_;
@@ -42,8 +43,10 @@ class ControlLoad {
   bool was_busy_ = false;     // in the interval before sampled_at_
   Instant saturated_until_;
   Instant relieved_until_;
-  Instant trials_from_;
-  Instant trials_until_;
+  double offloaded_rate_ = 0;  // bytes per second
+  double relief_rate_ = 0;     // an offloaded rate above this prolongs the relief
+  Instant next_trial_;
+  Instant trials_open_until_;
 };
 
 class BypassPolicy {
@@ -66,16 +69,22 @@ class BypassPolicy {
 
   // `now` must strictly increase.
   Change update(Instant now, const Sample& sample, ControlLoad& load);
+  // Call for each report of loss that would limit TCP.
+  void on_loss_report() {
+    if (aside_) ++aside_->loss_reports;
+  }
 
   bool is_aside() const { return aside_.has_value(); }
   bool overrules(IpMode::Reason reason) const;
-  // The recent rate of all traffic in bytes per second, or 0 if the session has become idle.
-  double total_rate(Instant now) const;
+  // The recent bytes per second that bypass the transport because the thread was saturated.
+  double offloaded_rate(Instant now) const;
 
  private:
   enum class Cause : std::uint8_t { kSpeed, kLoad };
   struct Aside {
     Cause cause = Cause::kSpeed;
+    bool is_trial = false;  // until it has passed
+    std::uint32_t loss_reports = 0;
     Instant since;
     Instant last_kept_up;  // the last sample at or above rate_min
     double rate_min = 0;   // bytes per second; below it, repair would do better
@@ -83,8 +92,13 @@ class BypassPolicy {
 
   void measure(Instant now, const Sample& sample);
   Change consider_stepping_aside(Instant now, const Sample& sample, ControlLoad& load);
-  Change step_aside(Instant now, Cause cause, double rate_min);
-  Change review(Instant now, const Sample& sample, ControlLoad& load);
+  Change step_aside(Instant now, Cause cause);
+  Change start_trial(Instant now);
+  void on_kept_up(Instant now, ControlLoad& load);
+  Change review(Instant now, const Sample& sample, Nanoseconds interval, ControlLoad& load);
+  Change resume();
+  Change return_to_repair(Instant now);
+  void back_off(Instant now);
 
   ThroughputMeter sent_;       // IP packets, between two samples
   ThroughputMeter sustained_;  // all traffic, over seconds

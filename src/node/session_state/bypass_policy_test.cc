@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cmath>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
@@ -11,15 +13,19 @@ namespace ginnel::node {
 namespace {
 
 constexpr Nanoseconds kStep = 200ms;
+constexpr Nanoseconds kRtt = 50ms;
 
 // A transfer over a path with a high RTT. Rates are in Mbit/s.
 struct Transfer {
   double managed = 0;
   double unaided = 0;
-  bool is_lossy = false;
+  double loss = 0;
+  bool is_cubic = false;  // leaves the managed path with a large window, which each loss reduces
 
   BypassPolicy policy{};
   BypassPolicy::Sample sample{};
+  int reductions = 0;
+  int lossy_samples = 0;  // since the last report
   int changes = 0;
   Nanoseconds time_aside{0};
 };
@@ -33,26 +39,51 @@ struct Server {
       for (Transfer& transfer : transfers) {
         if (!transfer.policy.is_aside()) managed += transfer.managed;
         advance(transfer);
-        total += transfer.policy.total_rate(now);
+        total += transfer.policy.offloaded_rate(now);
       }
       busy += std::chrono::duration_cast<Nanoseconds>(kStep * std::min(managed / capacity, 1.));
       load.set_busy_time(now, busy);
-      load.set_total_rate(now, total);
+      load.set_offloaded_rate(now, total);
     }
   }
   void advance(Transfer& transfer) {
     const bool is_aside = transfer.policy.is_aside();
-    const double noise = 0.9 + 0.002 * static_cast<double>(rng.below(100));
-    const double mbits = noise * (is_aside ? transfer.unaided : transfer.managed);
+    if (!is_aside) transfer.reductions = 0;
     BypassPolicy::Sample& sample = transfer.sample;
-    sample.ip_bytes += static_cast<std::uint64_t>(mbits * 125 * static_cast<double>(kStep / 1ms));
+    bool has_lost = false;
+    for (Nanoseconds time{0}; time < kStep; time += kRtt) {
+      const double bytes = (0.9 + 0.2 * rng.uniform()) * rate(transfer) * 125'000 * to_seconds(kRtt);
+      sample.ip_bytes += static_cast<std::uint64_t>(bytes);
+      if (!rng.chance(1 - std::pow(1 - transfer.loss, bytes / 1400))) continue;
+      has_lost = true;
+      ++transfer.reductions;
+    }
+    if (has_lost) record_loss(transfer);
     sample.total_bytes = sample.ip_bytes;
-    sample.rtt = 50ms;
+    sample.rtt = kRtt;
     sample.is_managed = !is_aside;
-    sample.is_repairing = !is_aside && transfer.is_lossy;
-    if (transfer.is_lossy) sample.last_loss = sample.loss_reported_at = now;
+    sample.is_repairing = !is_aside && now - sample.loss_reported_at < 60s;
     transfer.changes += transfer.policy.update(now, sample, load) != BypassPolicy::Change::kNone;
     if (is_aside) transfer.time_aside += kStep;
+  }
+  static double rate(const Transfer& transfer) {
+    if (!transfer.policy.is_aside()) return transfer.managed;
+    const double left = 2.8 * transfer.managed * std::pow(0.7, transfer.reductions);
+    return std::max(transfer.unaided, transfer.is_cubic ? left : 0);
+  }
+  // The transport sees every loss of a managed packet. The peer reports only recurring loss.
+  void record_loss(Transfer& transfer) const {
+    if (!transfer.policy.is_aside()) transfer.sample.last_loss = now;
+    if (++transfer.lossy_samples < kTunables.meter.lossy_samples_min) return;
+    transfer.lossy_samples = 0;
+    transfer.sample.last_loss = transfer.sample.loss_reported_at = now;
+    transfer.policy.on_loss_report();
+  }
+  // Runs until every transfer has had time to see its loss, without saturating the thread.
+  void warm_up() {
+    const double real_capacity = std::exchange(capacity, 1e9);
+    run(20s);
+    capacity = real_capacity;
   }
   std::ptrdiff_t count_aside() const {
     return std::ranges::count_if(transfers, [](const Transfer& t) { return t.policy.is_aside(); });
@@ -69,41 +100,112 @@ struct Server {
 std::vector<Transfer> eight(const Transfer& transfer) { return std::vector<Transfer>(8, transfer); }
 
 TEST(BypassPolicy, TrafficThatIgnoresLossLeavesSaturatedThreadForGood) {
-  Server server{eight({.managed = 40, .unaided = 100, .is_lossy = true})};
-  server.run(4s);
+  Server server{eight({.managed = 40, .unaided = 100, .loss = 0.001})};
+  server.warm_up();
+  server.run(5s);
   EXPECT_EQ(server.count_aside(), 8);
   server.run(1h);
   for (const Transfer& transfer : server.transfers) EXPECT_EQ(transfer.changes, 1);
 }
 
 TEST(BypassPolicy, TrafficThatNeedsRepairIsTriedAloneAndRarely) {
-  Server server{eight({.managed = 55, .unaided = 12, .is_lossy = true})};
-  for (Nanoseconds time{0}; time < 1h; time += kStep) {
-    server.run(kStep);
-    ASSERT_LE(server.count_aside(), 1);
-  }
-  for (const Transfer& transfer : server.transfers) {
-    EXPECT_GT(transfer.time_aside, 0s);
-    EXPECT_LT(transfer.time_aside, 5s);
+  for (const double managed : {26., 55.}) {
+    const Transfer cubic{.managed = managed, .unaided = 12, .loss = 0.001, .is_cubic = true};
+    Server server{eight(cubic), 7 * managed};
+    server.warm_up();
+    for (Nanoseconds time{0}; time < 1h; time += kStep) {
+      server.run(kStep);
+      ASSERT_LE(server.count_aside(), 1) << managed;
+    }
+    for (const Transfer& transfer : server.transfers) {
+      EXPECT_GT(transfer.time_aside, 0s);
+      EXPECT_LT(transfer.time_aside, 15s);
+    }
   }
 }
 
 TEST(BypassPolicy, EachPathOfMixedTrafficFindsItsBetterMode) {
-  Server server{eight({.managed = 40, .unaided = 100, .is_lossy = true}), 100};
+  Server server{eight({.managed = 40, .unaided = 100, .loss = 0.001}), 100};
   for (std::size_t i = 0; i < 8; i += 2) server.transfers[i].unaided = 12;
+  server.warm_up();
   server.run(10min);
   for (const Transfer& transfer : server.transfers)
     EXPECT_EQ(transfer.time_aside > 9min, transfer.unaided > transfer.managed);
 }
 
+TEST(BypassPolicy, TransferThatStartsOnSaturatedThreadGetsItsLossRepaired) {
+  Server server{eight({.managed = 55, .unaided = 12, .loss = 0.001, .is_cubic = true})};
+  server.warm_up();
+  server.run(5s);
+  Transfer& late = server.transfers.emplace_back(Transfer{.managed = 2, .unaided = 12});
+  server.run(1s);
+  ASSERT_TRUE(late.policy.is_aside());
+  late.managed = 55;
+  late.loss = 0.001;
+  server.run(10min);
+  EXPECT_LT(late.time_aside, 20s);
+}
+
+// The fast transfer loses about two packets per second.
 TEST(BypassPolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
-  for (const auto& [mbits, capacity] : {std::pair{100., 300.}, {400., 400.}, {2., 2.}}) {
-    Server server{{{.managed = mbits, .unaided = 1}}, 1e6};
-    server.transfers[0].is_lossy = true;
-    server.run(5s);
-    server.capacity = capacity;
+  struct Case {
+    double mbits, loss, capacity;
+  };
+  for (const Case& c : {Case{100, 0.001, 300}, Case{400, 5e-5, 400}, Case{2, 0.02, 2}}) {
+    Server server{{{.managed = c.mbits, .unaided = 1, .loss = c.loss}}, c.capacity};
+    server.transfers[0].sample.last_loss = server.transfers[0].sample.loss_reported_at = server.now;
+    server.warm_up();
     server.run(10min);
-    EXPECT_EQ(server.transfers[0].changes, 0) << mbits;
+    EXPECT_EQ(server.transfers[0].changes, 0) << c.mbits;
+  }
+}
+
+TEST(BypassPolicy, SlowHostReturnsOnlyOnce) {
+  Server server{{{.managed = 40, .unaided = 90}}, 40};
+  server.run(1h);
+  EXPECT_EQ(server.transfers[0].changes, 3);
+  server.transfers[0].managed = server.transfers[0].unaided = 10;
+  server.run(70s);
+  EXPECT_EQ(server.count_aside(), 0);
+}
+
+TEST(BypassPolicy, UnrelatedSaturationIsForgottenBesideFastPath) {
+  Server server{{{.managed = 900, .unaided = 900}, {.managed = 20, .unaided = 20}}};
+  server.warm_up();
+  server.capacity = 1;
+  server.run(2s);
+  ASSERT_EQ(server.count_aside(), 2);
+  server.capacity = 300;
+  server.run(70s);
+  EXPECT_FALSE(server.transfers[1].policy.is_aside());
+}
+
+TEST(BypassPolicy, EndOfTransferDoesNotHinderTheNext) {
+  Server server{{{.managed = 400, .unaided = 500}}, 1e6};
+  Transfer& transfer = server.transfers[0];
+  for (int i = 0; i < 5; ++i) {
+    transfer.loss = 0;
+    server.run(5s);
+    ASSERT_TRUE(transfer.policy.is_aside());
+    transfer.loss = 0.001;  // of its own queue
+    server.run(3s);
+    server.now = server.now + 3s;
+  }
+}
+
+// Whatever the rates and the loss are, a steady transfer switches ever more rarely.
+TEST(BypassPolicy, SteadyTrafficNeverFlaps) {
+  Rng rng = Rng::from_seed(1);
+  const auto draw = [&](double low, double high) { return low * std::pow(high / low, rng.uniform()); };
+  for (int run = 0; run < 60; ++run) {
+    Server server{{}, draw(20, 2000)};
+    for (auto peers = 1 + rng.below(4); peers > 0; --peers) {
+      server.transfers.push_back({.managed = draw(5, 500),
+                                  .unaided = draw(5, 500),
+                                  .loss = rng.chance(0.5) ? draw(1e-4, 0.02) : 0});
+    }
+    server.run(30min);
+    for (const Transfer& transfer : server.transfers) EXPECT_LE(transfer.changes, 12) << run;
   }
 }
 
@@ -122,7 +224,7 @@ TEST(BypassPolicy, LossBringsRepairBackOnlyIfTrafficStaysSlow) {
   Server server{{{.managed = 400, .unaided = 500}}, 1e6};
   Transfer& transfer = server.transfers[0];
   server.run(5s);
-  transfer.is_lossy = true;
+  transfer.loss = 0.01;
   for (int i = 0; i < 10; ++i) {
     transfer.unaided = 1;  // as in BBR's ProbeRTT
     server.run(400ms);

@@ -196,14 +196,17 @@ struct TransportTunables {
     Nanoseconds load_interval = 300ms;   // empirical
     Nanoseconds saturation_memory = 3s;  // empirical: outlasts the first trial
     Nanoseconds hold_time = 60s;         // empirical
+    Nanoseconds relapse_time = 10s;      // empirical: returning paths saturate the thread sooner
     Nanoseconds loss_memory = 2s;        // empirical: several loss reports
-    // Despite loss, unaided traffic must keep this part of its managed rate. Slower traffic than
+    // In a trial, unaided traffic must keep this part of its managed rate. Slower traffic than
     // lossy_rate_min, in bytes per second, is cheap to repair.
-    double kept_ratio = 0.75;         // empirical
-    double lossy_rate_min = 1e6;      // empirical
-    Nanoseconds slow_time = 450ms;    // plus two RTTs; empirical: longer than BBR's ProbeRTT
-    Nanoseconds trial_time = 1500ms;  // empirical: CUBIC slows down sooner at 0.1% loss
-    Nanoseconds trial_spacing = 10s;  // after a failure on any path; empirical
+    double kept_ratio = 0.75;       // empirical
+    double lossy_rate_min = 1e6;    // empirical
+    Nanoseconds slow_time = 450ms;  // plus two RTTs; empirical: longer than BBR's ProbeRTT
+    // A trial has passed after this many loss reports, or after this time.
+    std::uint32_t trial_reports = 3;  // at least seven losses, which leave CUBIC a tenth
+    Nanoseconds trial_time = 5s;      // empirical
+    Nanoseconds trial_spacing = 10s;  // until one has passed; empirical
     std::array<Nanoseconds, 4> retry_delays = {1min, 4min, 16min, 64min};  // empirical
   } bypass;
 
