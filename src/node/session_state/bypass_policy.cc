@@ -102,7 +102,8 @@ void BypassPolicy::measure(Instant now, const Sample& sample) {
 BypassPolicy::Change BypassPolicy::consider_stepping_aside(Instant now, const Sample& sample,
                                                            ControlLoad& load) {
   if (!sample.is_managed) return is_fast_ ? step_aside(now, Cause::kSpeed) : Change::kNone;
-  // One loss per second is enough to slow a fast CUBIC transfer, and leaves gaps of several seconds.
+  // One loss per second is enough to slow a fast CUBIC transfer, and leaves gaps of several
+  // seconds.
   const Nanoseconds memory = sample.is_repairing ? kTunables.meter.window : kBypass.loss_memory;
   const bool is_losing = now - sample.last_loss < memory;
   const bool may_retry = now >= retry_at_;

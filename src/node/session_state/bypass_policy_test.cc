@@ -52,7 +52,8 @@ struct Server {
     BypassPolicy::Sample& sample = transfer.sample;
     bool has_lost = false;
     for (Nanoseconds time{0}; time < kStep; time += kRtt) {
-      const double bytes = (0.9 + 0.2 * rng.uniform()) * rate(transfer) * 125'000 * to_seconds(kRtt);
+      const double bytes =
+          (0.9 + 0.2 * rng.uniform()) * rate(transfer) * 125'000 * to_seconds(kRtt);
       sample.ip_bytes += static_cast<std::uint64_t>(bytes);
       if (!rng.chance(1 - std::pow(1 - transfer.loss, bytes / 1400))) continue;
       has_lost = true;
@@ -196,7 +197,9 @@ TEST(BypassPolicy, EndOfTransferDoesNotHinderTheNext) {
 // Whatever the rates and the loss are, a steady transfer switches ever more rarely.
 TEST(BypassPolicy, SteadyTrafficNeverFlaps) {
   Rng rng = Rng::from_seed(1);
-  const auto draw = [&](double low, double high) { return low * std::pow(high / low, rng.uniform()); };
+  const auto draw = [&](double low, double high) {
+    return low * std::pow(high / low, rng.uniform());
+  };
   for (int run = 0; run < 60; ++run) {
     Server server{{}, draw(20, 2000)};
     for (auto peers = 1 + rng.below(4); peers > 0; --peers) {

@@ -7,10 +7,15 @@ namespace ginnel::congestion {
 void DelayCap::on_ack(Instant now, const recovery::RateSample& sample, Nanoseconds min_rtt) {
   if (!sample.rtt || now < suspended_until_) return;
   const Nanoseconds target = min_rtt + kParams.delay_cap_queue;
-  // A queue that stays long despite the cap belongs to other flows. CUBIC in a deep queue would
-  // take whatever this sender yields, until it starves.
-  const bool is_futile = *sample.rtt > target * kParams.delay_cap_futile_ratio;
-  futile_rounds_ = is_futile ? futile_rounds_ + sample.is_round_start : 0;
+  // A delay that stays despite the cap is due to other flows or a longer route. Each such round
+  // lowers the rate by the ratio of the RTT to the target, until the path starves. Even a small
+  // excess adds up, so it counts as a part of a round.
+  const double excess = to_seconds(*sample.rtt) / to_seconds(target) - 1;
+  if (excess <= 0) {
+    futile_rounds_ = 0;
+  } else if (sample.is_round_start) {
+    futile_rounds_ += std::min(excess / (kParams.delay_cap_futile_ratio - 1), 1.);
+  }
   if (futile_rounds_ >= kParams.delay_cap_futile_rounds) {
     *this = {};
     suspended_until_ = now + kParams.delay_cap_suspension;

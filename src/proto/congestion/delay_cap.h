@@ -19,7 +19,7 @@ class DelayCap {
   static constexpr double kNone = std::numeric_limits<double>::infinity();
 
   double bytes_ = kNone;
-  int futile_rounds_ = 0;  // consecutive rounds in which the queue stayed long
+  double futile_rounds_ = 0;  // since the queue was last short
   Instant suspended_until_{};
 };
 
