@@ -169,6 +169,7 @@ void ForwardingTableBuilder::update_ranges(const std::set<Prefix>& ranges) {
   bool has_other_subnets = false;
   for (const Prefix& range : ranges) has_other_subnets |= index_routers(range) && !range.is_host();
   if (has_other_subnets) table_.set_ranges(all_ranges());
+  if (!ranges.empty()) table_.set_client_scope(routes_.client_scope());
 }
 
 // Returns true if the range is new or gone.

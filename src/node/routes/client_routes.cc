@@ -35,8 +35,8 @@ const RouteTable::Route* ClientRoutes::find(const RouteTable& gateway,
 
 std::vector<Prefix> ClientRoutes::scope() const {
   std::vector<Prefix> out;
-  for (const AcceptRule& rule : settings_.policy.accept) {
-    if (!rule.is_for_exit()) out.push_back(*rule.range);
+  for (const auto& [range, routers] : table_.ranges()) {
+    if (!routers.all.empty()) out.push_back(range);
   }
   for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
     if (has_exit_rule() && std::ranges::count(settings_.via_gateway, all) == 0) out.push_back(all);

@@ -467,9 +467,10 @@ void RouteManager::publish_changes(Instant now) {
     const Peer* peer = directory_.find(router);
     return (peer && peer->is_online()) || registered_->is_registered(router);
   };
-  // Only the control thread uses the clients' tables, so their changes concern nobody else.
+  // The host never sees the clients' tables. The forwarding threads need to know their ranges.
   for (ClientRoutes& routes : client_routes_) {
-    routes.table().commit(is_online);
+    const RouteTable::Changes changes = routes.table().commit(is_online);
+    for (const Prefix& range : changes.ranges) out_.range_changed(range);
     if (!next_health_check_ && !routes.table().redundant_ranges().empty()) next_health_check_ = now;
   }
   const RouteTable::Changes changes = table_.commit(is_online);

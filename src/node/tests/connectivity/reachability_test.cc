@@ -253,6 +253,16 @@ TEST_F(PolicyRoutes, GatewayFailsOverForItsClient) {
   EXPECT_EQ(connects_at("phone", "192.168.7.9"), first == "paris" ? "rome" : "paris");
 }
 
+TEST_F(PolicyRoutes, GatewaysOwnSubnetStaysOnTheForwardingThreads) {
+  advertised_ = {{"hub", {kRome}}, {"paris", {kParis}}};
+  apply({.routes = {
+             {selectors_of({"*"}), {subnet("192.168.0.0/16")}, selectors_of({"hub", "paris"})}}});
+  const dataplane::ForwardingTable table = at("hub").forwarding_table();
+  EXPECT_FALSE(table.may_use_client_route(address_of("phone"), host_at("192.168.8.9")));
+  EXPECT_TRUE(table.may_use_client_route(address_of("phone"), host_at("192.168.7.9")));
+  EXPECT_TRUE(table.may_use_client_route(host_at("192.168.7.9"), address_of("phone")));
+}
+
 TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
   advertised_ = {{"paris", {kParis}}, {"rome", {kRome}}};
   for (const auto& via : {selectors_of({"paris", "rome"}), selectors_of({"role=router"})}) {
