@@ -717,7 +717,17 @@ Session* Node::session_for(Instant now, const Address& destination, const Addres
 void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header,
                        const Address& client) {
   Session* const session = session_for(now, header.destination, client);
-  if (!session) return state_.out.count_drop(DropReason::kNoRoute);
+  if (!session) {
+    // If its exit node is missing or lacks IPv6, a client would otherwise wait for its timeout.
+    const ConstBytes error = routes_.routes_of(client)
+                                 ? icmp_.unreachable(now, packet.first(header.size), header)
+                                 : ConstBytes();
+    if (!error.empty()) {
+      const ConstBytes reply = error.subspan(dataplane::kVnetHeaderBytes);
+      send_packet(now, reply, *dataplane::IpPacket::parse(reply));
+    }
+    return state_.out.count_drop(DropReason::kNoRoute);
+  }
   if (connector_.is_stopped(*session)) return state_.out.count_drop(DropReason::kNotReady);
   if (!state_.sessions.is_signaling_only(*session) &&
       link_repair_.push(now, *session, packet.first(header.size), paths_.rtt(*session))) {

@@ -241,6 +241,12 @@ TEST_F(PolicyRoutes, AssignedExitNodeHasNoFallbackToTheGateway) {
   apply(policy);
   EXPECT_EQ(connects_at("phone", "192.0.2.1"), "");
   EXPECT_EQ(connects_at("phone", "hub"), "hub");
+
+  start_probe("phone", "192.0.2.1");
+  const auto arrived = collect();
+  ASSERT_EQ(arrived.size(), 1U);
+  EXPECT_EQ(arrived.begin()->second, "phone");
+  EXPECT_EQ(dataplane::IpPacket::parse(arrived.begin()->first)->protocol, 1) << "an ICMP error";
 }
 
 TEST_F(PolicyRoutes, GatewayFailsOverForItsClient) {
