@@ -173,21 +173,27 @@ std::optional<std::vector<Endpoint>> OverlayDns::exit_resolvers(const Address& c
 
 // True if a socket of this host takes the client's way, and both may use it. That saves a hop
 // through the other daemon, and also works if that one is of 0.3.
-bool OverlayDns::can_query_directly(const Address& client, const Endpoint& resolver) const {
-  const Address& self = engine_.node().self().addresses.front();
+bool OverlayDns::can_query_directly(const Address& client, const Endpoint& resolver,
+                                    dns::Transport transport) const {
+  const node::Node& node = engine_.node();
+  const std::uint8_t protocol = transport == dns::Transport::kTcp ? acl::kTcp : acl::kUdp;
+  const Address& self = node.self().addresses.front();
   return next_hop(self, resolver.address) == next_hop(client, resolver.address) &&
-         has_route_to(resolver.address) && is_allowed(self, resolver) &&
-         is_allowed(client, resolver);
+         has_route_to(resolver.address) && allows_flow(node, self, resolver, protocol) &&
+         allows_flow(node, client, resolver, protocol);
 }
 
 UpstreamQuery::Relay OverlayDns::relay_for(const Address& client) {
   if (!is_wg_client(client)) return {};
   return [this, client](const Endpoint& resolver, dns::Transport transport, ConstBytes request,
                         UpstreamQuery::Done done) -> std::shared_ptr<void> {
-    if (can_query_directly(client, resolver)) return nullptr;
+    const std::optional<Id> via = next_hop(client, resolver.address);
+    // A client sends no packets while its names do not resolve, so its queries must start a
+    // failover.
+    if (via) engine_.node().routes().record_use(io::now(), *via);
+    if (can_query_directly(client, resolver, transport)) return nullptr;
     // Without a next hop, the resolver is on this host's LAN, or is a public one. If the route has
     // gone since the query arrived, the request fails for want of a peer.
-    const std::optional<Id> via = next_hop(client, resolver.address);
     if (!via && may_forward(client, resolver)) return nullptr;
     return relay_->send(via.value_or(Id()),
                         {client, resolver, transport == dns::Transport::kTcp, request},
@@ -197,7 +203,14 @@ UpstreamQuery::Relay OverlayDns::relay_for(const Address& client) {
 
 std::vector<Error> OverlayDns::split_problems() const {
   std::vector<Error> out;
-  const auto is_usable = [&](const Endpoint& resolver) { return has_route_to(resolver.address); };
+  // It is no fault if the policy gives the route only to a gateway's clients.
+  const std::vector<Prefix> clients = engine_.node().wg_clients().served_addresses();
+  const auto is_usable = [&](const Endpoint& resolver) {
+    const auto has_route = [&](const Prefix& client) {
+      return next_hop(client.address, resolver.address).has_value();
+    };
+    return has_route_to(resolver.address) || std::ranges::any_of(clients, has_route);
+  };
   for (const auto& [domain, resolvers] : engine_.node().dns().split) {
     if (!missed_until_.contains(domain) || std::ranges::any_of(resolvers, is_usable)) continue;
     out.push_back({Errc::kUnreachable,

@@ -66,7 +66,8 @@ class OverlayDns {
   bool is_wg_client(const Address& address) const;
   std::optional<Id> next_hop(const Address& client, const Address& resolver) const;
   std::optional<std::vector<Endpoint>> exit_resolvers(const Address& client) const;
-  bool can_query_directly(const Address& client, const Endpoint& resolver) const;
+  bool can_query_directly(const Address& client, const Endpoint& resolver,
+ dns::Transport transport) const;
   UpstreamQuery::Relay relay_for(const Address& client);
 
   runtime::Engine& engine_;

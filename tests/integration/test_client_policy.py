@@ -91,6 +91,7 @@ def test_client_gets_the_office_and_its_gateway_does_not(office):
     for tcp in (False, True):
         wait_for("the office's names resolve", lambda tcp=tcp: office.resolve("phone", "git.corp.example", tcp) == SERVER)
         assert office.resolve("tablet", "git.corp.example", tcp) != SERVER
+    assert "do not resolve" not in hub.cli("status", check=False)
     for other in ("hub", "tablet"):
         assert not can_ping(office.hosts[other], SERVER), other
     assert hub.cli("policy", "test", "phone", "share", "tcp/445").splitlines() == [

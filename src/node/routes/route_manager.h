@@ -51,6 +51,9 @@ class RouteManager : Component {
   // node, it has no effect. See ClientRoutes::find() for the result.
   const RouteTable::Route* find_route(const Address& remote, const Address& client = {}) const;
   std::optional<Id> next_hop(Instant now, const Address& destination, const Address& client = {});
+  // Only a router that is in use is replaced when it fails. Call this for traffic that depends on
+  // one, but does not pass next_hop().
+  void record_use(Instant now, const Id& router) { monitor_.record_use(now, router); }
   bool is_allowed_source(const Id& node, const Address& source, const Address& client) const;
   // Returns null unless this node is the client's gateway, and the policy assigns it routes.
   const ClientRoutes* routes_of(const Address& client) const;

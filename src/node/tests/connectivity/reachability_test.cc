@@ -269,6 +269,19 @@ TEST_F(PolicyRoutes, GatewaysOwnSubnetStaysOnTheForwardingThreads) {
   EXPECT_TRUE(table.may_use_client_route(host_at("192.168.7.9"), address_of("phone")));
 }
 
+TEST_F(PolicyRoutes, GatewayFailsOverForItsClientsQueries) {
+  advertised_ = {{"paris", {kParis}}, {"rome", {kParis}}};
+  apply({.routes = {{selectors_of({"phone"}), {kParis}, selectors_of({"role=router"})}}});
+  const auto router = [&] {
+    return at("hub").routes().find_route(kParis.address, address_of("phone"))->second.current;
+  };
+  const Id first = router();
+  nodes_.at(principal(first.text()).name)->host->down = true;
+  at("hub").routes().record_use(wire_.now(), first);
+  pass(5s);
+  EXPECT_NE(router(), first);
+}
+
 TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
   advertised_ = {{"paris", {kParis}}, {"rome", {kRome}}};
   for (const auto& via : {selectors_of({"paris", "rome"}), selectors_of({"role=router"})}) {
