@@ -1,18 +1,12 @@
 #include "daemon/dns_relay.h"
 
-#include "base/internet.h"
 #include "daemon/dns/dns_server.h"
 #include "io/clock.h"
+#include "node/client_dns.h"
 #include "node/common/reserved_channels.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::daemon {
-
-bool allows_flow(const node::Node& node, const Address& source, const Endpoint& destination,
-                 std::uint8_t protocol) {
-  const auto& gate = node.access().access_policy();
-  return !gate || gate->filter.allows_flow(source, destination, protocol);
-}
 
 DnsRelay::DnsRelay(runtime::Engine& engine, Options options)
     : engine_(engine), options_(std::move(options)) {
@@ -69,37 +63,14 @@ void DnsRelay::serve(const Id& gateway, node::IncomingRecord request) {
       query->uses_tcp ? dns::Transport::kTcp : dns::Transport::kUdp, message, done);
 }
 
-// A gateway can forge its clients' packets, so it gains nothing here as long as the client could
-// have sent the same query through this node. The query will have this node's address, which a
-// server may trust, so it goes only to a resolver that the policy has for the name.
 std::vector<Endpoint> DnsRelay::permitted_resolvers(const Id& gateway,
                                                     const wire::RelayedQuery& query) const {
-  const node::Node& node = engine_.node();
-  const auto is_client = [&](const auto& entry) {
-    return entry.second.gateway == gateway &&
-           std::ranges::count(entry.second.addresses, query.client) > 0;
-  };
-  if (!options_.has_tun() || std::ranges::none_of(node.clients().all(), is_client)) return {};
-  if (!allows_flow(node, query.client, query.resolver, query.uses_tcp ? acl::kTcp : acl::kUdp))
-    return {};
+  if (!options_.has_tun() || query.message.size() > dns::kQueryBytesMax) return {};
   const auto parsed = dns::parse_query(query.message);
   if (!parsed || parsed->error != dns::Rcode::kNoError) return {};
-
-  const std::vector<Prefix>& advertised = node.routes().policy().advertised;
   const std::vector<Endpoint> split = options_.names().split_resolvers(parsed->name);
-  const Address& address = query.resolver.address;
-  const bool is_own = std::ranges::count(node.self().addresses, address) > 0;
-  if (split.empty()) {
-    const bool is_for_exit = is_own && query.resolver.port == kOverlayDnsPort &&
-                             std::ranges::any_of(advertised, is_exit);
-    return is_for_exit ? host_resolvers() : std::vector<Endpoint>();
-  }
-  const auto leads_there = [&](const Prefix& range) {
-    return covers(range, Prefix::host(address)) && (!is_exit(range) || is_public(address));
-  };
-  const bool is_served = is_own || std::ranges::any_of(advertised, leads_there);
-  if (!is_served || std::ranges::count(split, query.resolver) == 0) return {};
-  return {query.resolver};
+  if (!node::may_relay_query(engine_.node(), gateway, query, split)) return {};
+  return split.empty() ? host_resolvers() : std::vector{query.resolver};
 }
 
 }  // namespace ginnel::daemon

@@ -54,8 +54,4 @@ class DnsRelay {
   std::list<Served> served_;
 };
 
-// Whether this node's filter lets `source` open a connection.
-bool allows_flow(const node::Node& node, const Address& source, const Endpoint& destination,
-                 std::uint8_t protocol);
-
 }  // namespace ginnel::daemon

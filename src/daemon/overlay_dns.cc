@@ -3,6 +3,7 @@
 #include "base/internet.h"
 #include "daemon/route_manager.h"
 #include "io/clock.h"
+#include "node/client_dns.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -125,7 +126,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
 
 // The packet filter sees only this node's address, so it cannot check a forwarded query.
 bool OverlayDns::is_allowed(const Address& client, const Endpoint& resolver) const {
-  return allows_flow(engine_.node(), client, resolver, acl::kUdp);
+  return node::allows_flow(engine_.node(), client, resolver, acl::kUdp);
 }
 
 bool OverlayDns::is_wg_client(const Address& address) const {
@@ -179,8 +180,8 @@ bool OverlayDns::can_query_directly(const Address& client, const Endpoint& resol
   const std::uint8_t protocol = transport == dns::Transport::kTcp ? acl::kTcp : acl::kUdp;
   const Address& self = node.self().addresses.front();
   return next_hop(self, resolver.address) == next_hop(client, resolver.address) &&
-         has_route_to(resolver.address) && allows_flow(node, self, resolver, protocol) &&
-         allows_flow(node, client, resolver, protocol);
+         has_route_to(resolver.address) && node::allows_flow(node, self, resolver, protocol) &&
+         node::allows_flow(node, client, resolver, protocol);
 }
 
 UpstreamQuery::Relay OverlayDns::relay_for(const Address& client) {

@@ -5,7 +5,7 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 # Assembles the components, and dispatches packets and timers to them.
 ginnel_module(node
   SOURCES forwarding_control.cc forwarding_threads.cc lookups.cc node.cc node_state.cc
-    peer_resolver.cc persistent_state.cc reachability.cc receive.cc timers.cc
+    client_dns.cc peer_resolver.cc persistent_state.cc reachability.cc receive.cc timers.cc
     session/admission_control.cc session/authorization.cc session/backlog.cc
     session/crash_detector.cc
     session/duplicate_detector.cc session/evictor.cc session/hello_handler.cc session/node_reaper.cc

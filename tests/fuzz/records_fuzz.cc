@@ -36,7 +36,11 @@ void check_advertisement(ConstBytes bytes) {
 
 void check_relayed_query(ConstBytes bytes) {
   const auto query = wire::parse<wire::RelayedQuery>(bytes);
-  if (query) GINNEL_ASSERT(equal(query->message, bytes.last(query->message.size())));
+  if (!query || bytes.size() > wire::RelayedQuery::kBytesMax / 2) return;
+  const ByteVector encoded = wire::to_bytes(*query);
+  const auto again = wire::parse<wire::RelayedQuery>(encoded);
+  GINNEL_ASSERT(again.has_value());
+  GINNEL_ASSERT(equal(wire::to_bytes(*again), encoded));
 }
 
 // Mutation cannot produce a valid signature, but a thief can.

@@ -7,6 +7,7 @@
 #include "base/internet.h"
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
+#include "node/client_dns.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -280,6 +281,39 @@ TEST_F(PolicyRoutes, GatewayFailsOverForItsClientsQueries) {
   at("hub").routes().record_use(wire_.now(), first);
   pass(5s);
   EXPECT_NE(router(), first);
+}
+
+TEST_F(PolicyRoutes, RouterRelaysOnlyTheQueriesThatTheClientCouldSend) {
+  const Endpoint office{host_at("192.168.7.53"), 53}, other_host{host_at("192.168.7.9"), 53};
+  const Endpoint elsewhere{host_at("192.168.8.53"), 53};
+  const auto relays = [&](const std::string& gateway, const std::string& client,
+                          const Endpoint& resolver, const std::vector<Endpoint>& split,
+                          bool uses_tcp = false) {
+    return may_relay_query(at("paris"), at(gateway).self().id,
+                           {address_of(client), resolver, uses_tcp}, split);
+  };
+  advertised_ = {{"paris", {kParis, kAllIpv4}}, {"rome", {kRome}}};
+  apply({.rules = {{selectors_of({"phone", "laptop"}),
+                    selectors_of({kParis.text(), kRome.text()}),
+                    {acl::Service::ip(acl::kUdp, 53)}},
+                   {selectors_of({"tablet"}), selectors_of({"internet"}), {kHttps}}}});
+  EXPECT_TRUE(relays("hub", "phone", office, {office}));
+  EXPECT_FALSE(relays("rome", "phone", office, {office})) << "another node's client";
+  EXPECT_FALSE(relays("laptop", "laptop", office, {office})) << "not a client";
+  EXPECT_FALSE(relays("hub", "tablet", office, {office})) << "no rule";
+  EXPECT_FALSE(relays("hub", "phone", office, {office}, true)) << "no rule for TCP";
+  EXPECT_FALSE(relays("hub", "phone", other_host, {office})) << "not the name's resolver";
+  EXPECT_FALSE(relays("hub", "phone", office, {})) << "not in a split domain";
+  EXPECT_FALSE(relays("hub", "phone", elsewhere, {elsewhere})) << "another router's subnet";
+
+  const Endpoint exit{address_of("paris"), kOverlayDnsPort};
+  EXPECT_TRUE(relays("hub", "tablet", exit, {}));
+  EXPECT_FALSE(relays("hub", "tablet", exit, {office})) << "would leak a split domain's name";
+  EXPECT_FALSE(relays("hub", "phone", exit, {})) << "no rule for the internet";
+  advertised_["paris"] = {kParis};
+  apply({});
+  EXPECT_TRUE(relays("hub", "tablet", office, {office}));
+  EXPECT_FALSE(relays("hub", "tablet", exit, {})) << "not an exit node";
 }
 
 TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
