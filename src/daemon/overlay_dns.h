@@ -67,7 +67,7 @@ class OverlayDns {
   std::optional<Id> next_hop(const Address& client, const Address& resolver) const;
   std::optional<std::vector<Endpoint>> exit_resolvers(const Address& client) const;
   bool can_query_directly(const Address& client, const Endpoint& resolver,
- dns::Transport transport) const;
+                          dns::Transport transport) const;
   UpstreamQuery::Relay relay_for(const Address& client);
 
   runtime::Engine& engine_;

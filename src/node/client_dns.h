@@ -1,5 +1,5 @@
-// The permissions for DNS queries that a node sends on behalf of a WireGuard client. Such a query has
-// the node's own address, so the packet filter cannot check it.
+// The permissions for DNS queries that a node sends on behalf of a WireGuard client. Such a query
+// has the node's own address, so the packet filter cannot check it.
 #pragma once
 #include "node/node.h"
 #include "proto/wire/relayed_query.h"

@@ -35,21 +35,31 @@ class RouteTracer {
   bool take_route(const RouteTable::Route* route);
   bool take_advertised(const Id& router, const Address& host);
   void fail_without_route(const acl::Principal& member, const Address& host);
-  acl::Principal principal_of(const Id& id) const;
+  acl::Principal principal_of(const Id& id) const { return router_principal(node_, id); }
   RouteTable table_of(const acl::Principal& member) const {
-    return routes_.predict_routes(member.id, assigned_to(member));
+    return routes_.predict_routes(member.id, used_by(member));
   }
   std::vector<AcceptRule> assigned_to(const acl::Principal& member) const {
     return node_.access().network().policy().routes_for(member);
   }
+  std::vector<AcceptRule> used_by(const acl::Principal& member) const;
 
   const Node& node_;
   const RouteManager& routes_;
   TrafficVerdict& out_;
 };
 
-acl::Principal RouteTracer::principal_of(const Id& id) const {
-  return node_.access().find_principal(id.text()).value_or(acl::Principal{.id = id});
+// Compatibility with 0.3: its gateways have no routes for their clients, and its routers skip the
+// whole [[route]] that they serve.
+std::vector<AcceptRule> RouteTracer::used_by(const acl::Principal& member) const {
+  const WgClientList::Client* client = find_client(node_, member);
+  if (!is_previous_release(node_, client ? client->gateway : member.id)) return assigned_to(member);
+  if (client) return {};
+  acl::NetworkPolicy policy = node_.access().network().policy();
+  std::erase_if(policy.routes, [&](const acl::RouteAssignment& route) {
+    return acl::any_matches(policy.expand(route.via), member);
+  });
+  return policy.routes_for(member);
 }
 
 void RouteTracer::trace(const acl::Principal& from, const acl::Principal& to) {
@@ -124,7 +134,7 @@ bool RouteTracer::is_in_subnet_of_router(const Address& host) const {
 void RouteTracer::trace_from_client(const acl::Principal& principal,
                                     const WgClientList::Client& client, const Address& host) {
   const RouteTable shared = table_of(principal_of(client.gateway));
-  const ClientRoutes own = routes_.predict_client_routes(client.gateway, assigned_to(principal));
+  const ClientRoutes own = routes_.predict_client_routes(client.gateway, used_by(principal));
   const RouteTable::Route* route = own.find(shared, host);
   const bool is_routed = route ? take_route(route) : take_advertised(client.gateway, host);
   if (!is_routed) return fail_without_route(principal, host);
@@ -168,6 +178,9 @@ void RouteTracer::fail_without_route(const acl::Principal& member, const Address
   } else if (rule == assigned.end()) {
     cause = principal_of(advertisers.front()).text() +
             " advertises one, but the policy does not assign it";
+  } else if (std::ranges::count(used_by(member), *rule) == 0) {
+    cause = std::string(find_client(node_, member) ? "its gateway" : "it") +
+            " is of release 0.3, and ignores the assigned route " + rule->text();
   } else if (member.id == node_.self().id && std::ranges::any_of(advertisers, selects_advertiser)) {
     cause = "it does not use the assigned route " + rule->text();
   } else {
@@ -222,6 +235,17 @@ const WgClientList::Client* find_client(const Node& node, const acl::Principal& 
   return client && client->addresses == principal.addresses ? client : nullptr;
 }
 
+acl::Principal router_principal(const Node& node, const Id& id) {
+  if (const auto record = node.routes().describe_router(id))
+    return node.access().network().principal_of(*record);
+  return node.access().find_principal(id.text()).value_or(acl::Principal{.id = id});
+}
+
+bool is_previous_release(const Node& node, const Id& id) {
+  const Session* session = node.sessions().find(id);
+  return session && session->is_ready() && !session->hello.negotiated().is_current();
+}
+
 TrafficVerdict check_reachability(const Node& node, acl::Principal from, acl::Principal to,
                                   const acl::Service& service) {
   TrafficVerdict out;
@@ -259,12 +283,25 @@ std::vector<StaleExport> stale_exports(const Node& node, const acl::NetworkPolic
                                        const acl::NetworkPolicy& after) {
   std::vector<StaleExport> out;
   if (node.clients().all().empty()) return out;
+  // A prediction visits every router, and thousands of clients usually have a few sets of rules.
+  // Their gateway matters only if it is a router itself.
+  std::map<std::pair<Id, std::string>, std::vector<Prefix>> known;
+  const auto ranges_under = [&](const acl::NetworkPolicy& policy, const acl::Principal& client,
+                                const Id& gateway) -> const std::vector<Prefix>& {
+    const std::vector<AcceptRule> rules = policy.routes_for(client);
+    std::pair<Id, std::string> key;
+    if (!node.routes().advertised_by(gateway).empty()) key.first = gateway;
+    for (const AcceptRule& rule : rules) key.second += rule.text() + "\n";
+    const auto [entry, is_new] = known.try_emplace(std::move(key));
+    if (is_new) entry->second = node.routes().predict_client_routes(gateway, rules).allowed_ips();
+    return entry->second;
+  };
   for (const acl::Principal& principal : node.access().principals()) {
     const WgClientList::Client* client = find_client(node, principal);
     if (!client) continue;
-    const std::vector<Prefix> wanted = assigned_ranges(node, after, principal, client->gateway);
-    const std::vector<Prefix> former =
-        &before == &after ? wanted : assigned_ranges(node, before, principal, client->gateway);
+    const std::vector<Prefix>& wanted = ranges_under(after, principal, client->gateway);
+    const std::vector<Prefix>& former =
+        &before == &after ? wanted : ranges_under(before, principal, client->gateway);
     const records::WgProfile* profile = profile_of(*client);
     const std::vector<Prefix>& exported = profile ? profile->allowed_ips : former;
     StaleExport stale;

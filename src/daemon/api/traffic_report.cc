@@ -8,7 +8,7 @@ namespace ginnel::daemon {
 namespace {
 
 std::string member_name(const node::Node& node, const Id& id) {
-  return node.access().find_principal(id.text()).value_or(acl::Principal{.id = id}).text();
+  return node::router_principal(node, id).text();
 }
 
 acl::Principal principal_at(const node::Node& node, const Address& address) {
@@ -128,6 +128,12 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
   const acl::NetworkPolicy& policy = node.access().network().policy();
   const node::ClientRoutes routes =
       node.routes().predict_client_routes(client.gateway, policy.routes_for(principal));
+  if (node::is_previous_release(node, client.gateway)) {
+    for (const AcceptRule& rule : routes.settings().policy.accept)
+      out.routes.push_back(
+          {rule.range->text(), rule.via, "waiting", "the gateway is of release 0.3"});
+    return out;
+  }
   std::vector<Prefix> served = routes.settings().via_gateway;
   for (const Prefix& range : served)
     out.routes.push_back({range.text(), out.gateway, "active", ""});

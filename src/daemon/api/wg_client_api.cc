@@ -162,12 +162,6 @@ acl::Principal future_principal(const node::WgClientOptions& client,
   return out;
 }
 
-// Compatibility with 0.3: such a gateway has only its own routes for its clients.
-bool is_previous_release(const node::Node& node, const Id& gateway) {
-  const node::Session* session = node.sessions().find(gateway);
-  return session && session->is_ready() && !session->hello.negotiated().is_current();
-}
-
 // Adds the routes that the policy assigns to the client to those of its gateway.
 void add_assigned_ranges(const std::vector<Prefix>& assigned, std::vector<std::string>& ranges) {
   if (std::ranges::any_of(assigned, is_exit)) ranges.clear();
@@ -206,7 +200,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
       node, node.access().network().policy(), future_principal(client, previous), client.gateway);
   doc::WgExportRequest request = request_for_gateway(call.request, *choices);
   // With an exit node from the policy, the gateway needs none of its own.
-  if (std::ranges::any_of(assigned, is_exit) && !is_previous_release(node, client.gateway))
+  if (std::ranges::any_of(assigned, is_exit) && !node::is_previous_release(node, client.gateway))
     request.exit = false;
 
   const OnSettings on_settings = [=, this](Settings settings) {
@@ -217,7 +211,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
           "the client's previous settings were not stored, so repeat the command with any that it "
           "needs, such as --exit");
     }
-    if (!is_previous_release(daemon_.node(), client.gateway)) {
+    if (!node::is_previous_release(daemon_.node(), client.gateway)) {
       add_assigned_ranges(assigned, settings->allowed_ips);
     } else if (request.exit != choices->uses_exit) {
       return responder.fail(

@@ -63,6 +63,8 @@ class RouteManager : Component {
   // --- The routes of other nodes, as far as the records show them: they do not include a node's
   // ginnel.toml or its LANs. These visit every router.
   std::vector<Prefix> advertised_by(const Id& node) const;
+  // Returns nullopt if the node is not in the directory, and has advertised nothing.
+  std::optional<PeerRecord> describe_router(const Id& id) const;
   // The nodes that advertise a subnet with this address.
   std::vector<Id> advertisers_of(const Address& address) const;
   // For this node, ignores `assigned` and returns the table in use.
@@ -98,7 +100,6 @@ class RouteManager : Component {
   void group_clients();
   ClientRoutes::Settings client_settings(const Id& gateway, std::vector<AcceptRule> assigned) const;
   void update_router(const Id& id);
-  std::optional<PeerRecord> describe_router(const Id& id) const;
   bool selects(const AcceptRule& rule, const PeerRecord& router) const;
   std::vector<RouteEntry> evaluate_routes(const RoutePolicy& policy,
                                           const PeerRecord& router) const;

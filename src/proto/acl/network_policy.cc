@@ -182,9 +182,14 @@ Selectors NetworkPolicy::selectors() const {
 }
 
 std::vector<AcceptRule> NetworkPolicy::routes_for(const Principal& node) const {
+  // This runs for every WireGuard client, so it does not copy the groups with expand().
+  const auto selects_node = [&](const PrincipalSelector& selector) {
+    const Group* group = find_group(selector);
+    return group ? any_matches(group->members, node) : selector.matches(node);
+  };
   std::vector<AcceptRule> out;
   for (const RouteAssignment& route : routes) {
-    if (!any_matches(expand(route.nodes), node)) continue;
+    if (std::ranges::none_of(route.nodes, selects_node)) continue;
     Selectors routers = expand(route.via);
     // A name or an Id selects no other router. As an exit rule, it would only cut the node off.
     std::erase_if(routers, [&](const PrincipalSelector& router) {
