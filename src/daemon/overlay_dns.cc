@@ -11,6 +11,14 @@ namespace {
 // How long a failed query shows that its domain is in use.
 constexpr Nanoseconds kMissedDomainLifetime = 5min;
 
+// A client's exit node applies to its queries only if its packets go there too.
+const node::RouteTable::Route* route_for_query(const node::Node& node, const Address& client,
+                                               const Address& resolver) {
+  const node::RouteTable::Route* route = node.routes().find_route(resolver, client);
+  const bool is_unused = route && is_exit(route->first) && !node::has_full_tunnel(node, client);
+  return is_unused ? node.routes().find_route(resolver) : route;
+}
+
 }  // namespace
 
 void OverlayDns::open_relay(std::function<std::uint64_t()> next_call_id) {
@@ -138,7 +146,7 @@ bool OverlayDns::is_wg_client(const Address& address) const {
 std::optional<Id> OverlayDns::next_hop(const Address& client, const Address& resolver) const {
   const node::Node& node = engine_.node();
   if (const node::Peer* member = node.directory().find_address(resolver)) return member->record.id;
-  const node::RouteTable::Route* route = node.routes().find_route(resolver, client);
+  const node::RouteTable::Route* route = route_for_query(node, client, resolver);
   if (!route || route->second.all.empty()) return std::nullopt;
   if (is_exit(route->first) && !is_public(resolver)) return std::nullopt;
   return route->second.current;
@@ -151,7 +159,7 @@ bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) co
   if (next_hop(client, resolver.address)) return true;
   // While a client's exit node is missing, its queries must not leave from this host instead.
   const bool belongs_to_exit =
-      is_public(resolver.address) && engine_.node().routes().find_route(resolver.address, client);
+      is_public(resolver.address) && route_for_query(engine_.node(), client, resolver.address);
   return !belongs_to_exit && has_route_to(resolver.address);
 }
 
@@ -161,6 +169,7 @@ std::optional<std::vector<Endpoint>> OverlayDns::exit_resolvers(const Address& c
   const node::ClientRoutes* own = node.routes().routes_of(client);
   if (!own || !own->has_exit_rule() || std::ranges::any_of(own->settings().via_gateway, is_exit))
     return std::nullopt;
+  if (!node::has_full_tunnel(node, client)) return std::nullopt;
   std::vector<Endpoint> out;
   for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
     const auto route = own->table().ranges().find(all);

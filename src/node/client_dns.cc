@@ -10,6 +10,14 @@ bool allows_flow(const Node& node, const Address& source, const Endpoint& destin
   return !gate || gate->filter.allows_flow(source, destination, protocol);
 }
 
+bool has_full_tunnel(const Node& node, const Address& client) {
+  const Session* tunnel = node.wg_clients().find_by_address(client);
+  if (!tunnel || !tunnel->has_mesh_access()) return false;
+  const WgClientList::Client* found = node.clients().find(tunnel->wg_client->name);
+  return found && found->profile &&
+         std::ranges::any_of(found->profile->as<records::WgProfile>().allowed_ips, is_exit);
+}
+
 // A gateway can forge its clients' packets, so it gains nothing here as long as the client could
 // have sent the same query through this node. The query will have this node's address, which a
 // server may trust, so it goes only to a resolver that the policy has for the name.

@@ -10,6 +10,10 @@ namespace ginnel::node {
 bool allows_flow(const Node& node, const Address& source, const Endpoint& destination,
                  std::uint8_t protocol);
 
+// Whether the record of a client's export shows a default route. The policy can assign an exit node
+// to a client that browses without it, because it was exported earlier.
+bool has_full_tunnel(const Node& node, const Address& client);
+
 // Whether this node may send a query that `gateway` has passed on. `split_resolvers` are those of
 // the queried name. If there are none, the query is for this node as an exit node.
 bool may_relay_query(const Node& node, const Id& gateway, const wire::RelayedQuery& query,

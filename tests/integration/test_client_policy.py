@@ -112,11 +112,13 @@ def test_client_resolves_through_its_assigned_exit_node(office):
     in_mounts_of(router.process, "mount --bind /dev/null /etc/resolv.conf")  # selects 127.0.0.1
     lab.start_dnsmasq(router.ns, EXIT_ANSWER)
     router.cli("route", "add", EVERYTHING[0])
+    office.export("tablet")
     office.apply('allow = [{from = ["phone"], to = ["internet"], what = ["*"]}]\n'
-                 + office.route(["phone"], EVERYTHING[0]))
+                 + office.route(["phone", "tablet"], EVERYTHING[0]))
     assert office.export("phone") == list(EVERYTHING)
     assert_reaches(office.hosts["phone"], WEB[0])
     wait_for("the exit node answers", lambda: office.resolve("phone", "web.example") == EXIT_ANSWER)
+    assert office.resolve("tablet", "web.example") == "192.0.2.99", "its export has no default route"
     router.cli("route", "rm", EVERYTHING[0])
     wait_for("the exit node is gone", lambda: not office.test("phone", "internet")["reachable"])
     assert office.resolve("phone", "web.example") not in (EXIT_ANSWER, "192.0.2.99")
