@@ -32,10 +32,17 @@ class RouteTracer {
   void trace_from_client(const acl::Principal& principal, const WgClientList::Client& client,
                          const Address& host);
   bool is_in_subnet_of_router(const Address& host) const;
+  std::optional<Prefix> advertised_range(const Id& router, const Address& host) const;
+  std::vector<Id> nearest_routers(const Address& host) const;
+  std::optional<Prefix> hidden_range(const acl::Principal& member, const Address& host) const;
   bool take_route(const RouteTable::Route* route);
   bool take_advertised(const Id& router, const Address& host);
   void fail_without_route(const acl::Principal& member, const Address& host);
   acl::Principal principal_of(const Id& id) const { return router_principal(node_, id); }
+  bool selects(const AcceptRule& rule, const Id& router) const {
+    const auto via = acl::PrincipalSelector::parse(rule.via);
+    return via && via->matches(principal_of(router));
+  }
   RouteTable table_of(const acl::Principal& member) const {
     return routes_.predict_routes(member.id, used_by(member));
   }
@@ -91,7 +98,7 @@ void RouteTracer::trace_configured_client(const acl::Principal& client,
 // Each router must have a route to the other's subnet.
 void RouteTracer::trace_between_hosts(const Address& from, const Address& to) {
   out_.route_problem = "no node advertises a route to " + from.text();
-  for (const Id& first : routes_.advertisers_of(from)) {
+  for (const Id& first : nearest_routers(from)) {
     out_.route_problem.clear();
     trace_to_host(principal_of(first), to);
     if (!out_.route_problem.empty()) continue;
@@ -111,6 +118,8 @@ void RouteTracer::trace_to_host(const acl::Principal& member, const Address& hos
   }
   if (const WgClientList::Client* client = find_client(node_, member)) {
     trace_from_client(member, *client, host);
+  } else if (hidden_range(member, host)) {
+    fail_without_route(member, host);
   } else if (const RouteTable table = table_of(member);
              !take_route(table.find(host)) && !take_advertised(member.id, host)) {
     fail_without_route(member, host);
@@ -139,6 +148,7 @@ void RouteTracer::trace_from_client(const acl::Principal& principal,
   const bool is_routed = route ? take_route(route) : take_advertised(client.gateway, host);
   if (!is_routed) return fail_without_route(principal, host);
   const records::WgProfile* profile = profile_of(client);
+  out_.may_need_export = !profile && route && route != shared.find(host);
   out_.needs_export = profile && !any_covers(profile->allowed_ips, Prefix::host(host));
   if (out_.needs_export) {
     out_.route_problem = "the AllowedIPs of " + client.name + " lack " + out_.range->text();
@@ -154,12 +164,44 @@ bool RouteTracer::take_route(const RouteTable::Route* route) {
   return true;
 }
 
-// A router reaches the ranges that it advertises through its own host.
-bool RouteTracer::take_advertised(const Id& router, const Address& host) {
+// The longest that contains the host.
+std::optional<Prefix> RouteTracer::advertised_range(const Id& router, const Address& host) const {
   std::vector<Prefix> ranges = routes_.advertised_by(router);
   std::erase_if(ranges, [&](const Prefix& range) { return !covers(range, Prefix::host(host)); });
-  if (ranges.empty()) return false;
-  out_.range = std::ranges::max(ranges, {}, &Prefix::length);
+  if (ranges.empty()) return std::nullopt;
+  return std::ranges::max(ranges, {}, &Prefix::length);
+}
+
+// If the subnets of several routers contain the host, it is taken to be in the smallest.
+std::vector<Id> RouteTracer::nearest_routers(const Address& host) const {
+  std::map<std::uint8_t, std::vector<Id>> by_length;
+  for (const Id& id : routes_.advertisers_of(host))
+    by_length[advertised_range(id, host)->length].push_back(id);
+  return by_length.empty() ? std::vector<Id>() : by_length.rbegin()->second;
+}
+
+// A router of 10.0.0.0/8 ignores a branch's 10.2.0.0/16, even if the policy assigns it. Returns the
+// branch's range in that case.
+std::optional<Prefix> RouteTracer::hidden_range(const acl::Principal& member,
+                                                const Address& host) const {
+  const std::optional<Prefix> own = advertised_range(member.id, host);
+  if (!own || is_exit(*own)) return std::nullopt;
+  const std::vector<AcceptRule> assigned = assigned_to(member);
+  for (const Id& router : nearest_routers(host)) {
+    const Prefix range = *advertised_range(router, host);
+    const auto assigns = [&](const AcceptRule& rule) {
+      return rule.applies_to(range) && selects(rule, router);
+    };
+    if (range.length > own->length && std::ranges::any_of(assigned, assigns)) return range;
+  }
+  return std::nullopt;
+}
+
+// A router reaches the ranges that it advertises through its own host.
+bool RouteTracer::take_advertised(const Id& router, const Address& host) {
+  const std::optional<Prefix> range = advertised_range(router, host);
+  if (!range) return false;
+  out_.range = range;
   out_.routers = {router};
   return true;
 }
@@ -171,9 +213,12 @@ void RouteTracer::fail_without_route(const acl::Principal& member, const Address
   const std::vector<AcceptRule> assigned = assigned_to(member);
   const auto rule = std::ranges::find_if(assigned, has_host);
   const std::vector<Id> advertisers = routes_.advertisers_of(host);
-  const auto selects_advertiser = [&](const Id& id) { return routes_.selects(*rule, id); };
+  const auto selects_advertiser = [&](const Id& id) { return selects(*rule, id); };
   std::string cause;
-  if (rule == assigned.end() && advertisers.empty()) {
+  if (const auto hidden = hidden_range(member, host)) {
+    cause = "it ignores " + hidden->text() + ", because it advertises " +
+            advertised_range(member.id, host)->text() + " itself";
+  } else if (rule == assigned.end() && advertisers.empty()) {
     cause = is_public(host) ? "the policy assigns it no exit node" : "no node advertises one";
   } else if (rule == assigned.end()) {
     cause = principal_of(advertisers.front()).text() +

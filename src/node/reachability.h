@@ -8,11 +8,12 @@ namespace ginnel::node {
 
 struct TrafficVerdict {
   // --- The route
-  std::optional<Id> gateway;    // if the source is a WireGuard client
-  std::optional<Prefix> range;  // if one end is a host behind a router
-  std::vector<Id> routers;      // of `range`
-  std::string route_problem;    // empty if there is a route, or none is needed
-  bool needs_export = false;    // the problem is in a client's AllowedIPs
+  std::optional<Id> gateway;     // if the source is a WireGuard client
+  std::optional<Prefix> range;   // if one end is a host behind a router
+  std::vector<Id> routers;       // of `range`
+  std::string route_problem;     // empty if there is a route, or none is needed
+  bool needs_export = false;     // the problem is in a client's AllowedIPs
+  bool may_need_export = false;  // the client has a route of its own, but unknown AllowedIPs
 
   // --- The rules
   std::optional<std::size_t> network_rule, local_rule;  // the first that match, counted from 1

@@ -187,7 +187,7 @@ std::string render_policy_test(const doc::PolicyVerdict& verdict) {
   const std::string hint = route.hint.empty() ? "" : "  -> " + route.hint + "\n";
   const std::string no_route = route.problem.empty() ? "" : route.problem + "\n" + hint;
   if (!verdict.name_problem.empty()) return "unreachable: " + verdict.name_problem + "\n" + name;
-  if (no_route.empty()) return verdict_rule_line(verdict) + steps;
+  if (no_route.empty()) return verdict_rule_line(verdict) + steps + hint;
   if (!verdict.allowed) return verdict_rule_line(verdict) + name + "route: " + no_route;
   return "unreachable: " + no_route + steps + "rules: " + verdict_rule_line(verdict);
 }

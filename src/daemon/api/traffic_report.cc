@@ -19,8 +19,12 @@ acl::Principal principal_at(const node::Node& node, const Address& address) {
 
 std::string route_hint(const node::Node& node, const acl::Principal& from, const acl::Principal& to,
                        const node::TrafficVerdict& verdict) {
-  if (verdict.route_problem.empty()) return "";
   const acl::Principal& user = from.name.empty() ? to : from;
+  if (verdict.route_problem.empty()) {
+    if (!verdict.may_need_export) return "";
+    return "the AllowedIPs of " + user.name + " are not on record; if they lack " +
+           verdict.range->text() + ": ginnel wg export " + user.name + " --replace";
+  }
   if (verdict.needs_export) return "ginnel wg export " + user.name + " --replace";
   const node::WgClientList::Client* client = node::find_client(node, user);
   const Id owner = client ? client->gateway : user.id;

@@ -330,6 +330,19 @@ TEST_F(PolicyRoutes, VerdictKnowsWhatThePreviousReleaseIgnores) {
   EXPECT_TRUE(verdict("laptop", "192.168.7.9").is_reachable());
 }
 
+TEST_F(PolicyRoutes, VerdictNamesARangeThatARoutersOwnOneHides) {
+  const Prefix wide = subnet("192.168.0.0/16");
+  advertised_ = {{"paris", {wide}}, {"rome", {kRome}}};
+  apply({.routes = {{selectors_of({"*"}), {wide}, selectors_of({"role=router"})}}});
+  EXPECT_EQ(connects_at("192.168.7.9", "192.168.8.9"), "");
+  for (const TrafficVerdict& answer :
+       {verdict("192.168.7.9", "192.168.8.9"), verdict("192.168.8.9", "192.168.7.9"),
+        verdict("paris", "192.168.8.9")}) {
+    EXPECT_THAT(answer.route_problem, ::testing::HasSubstr("it ignores 192.168.8.0/24"));
+  }
+  EXPECT_TRUE(verdict("paris", "192.168.7.9").is_reachable());
+}
+
 TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
   advertised_ = {{"paris", {kParis}}, {"rome", {kRome}}};
   for (const auto& via : {selectors_of({"paris", "rome"}), selectors_of({"role=router"})}) {
@@ -351,6 +364,8 @@ TEST_F(PolicyRoutes, ListsTheClientsWhoseExportDoesNotMatch) {
   const auto lacks_paris = ElementsAre(FieldsAre("phone", ElementsAre(kParis), IsEmpty()));
   EXPECT_THAT(stale_exports(at("hub"), none, policy), lacks_paris);
   EXPECT_THAT(stale_exports(at("hub"), policy, policy), IsEmpty()) << "its export is unknown";
+
+  EXPECT_TRUE(verdict("phone", "192.168.7.9").may_need_export);
 
   const auto record_export = [&](std::vector<Prefix> ranges) {
     const WgClientList::Client& phone = *at("hub").clients().find("phone");
