@@ -74,9 +74,10 @@ bool BypassPolicy::overrules(IpMode::Reason reason) const {
   switch (reason) {
     case IpMode::kLoss:
     case IpMode::kPrecaution: return true;
-    // A saturated thread looks like a saturated link. A fast download, in contrast, says nothing
-    // about a slow uplink that this node fills at the same time.
-    case IpMode::kSaturated: return aside_->cause == Cause::kLoad;
+    // A saturated thread looks like a saturated link. But a slow link costs the thread little and
+    // has the longest queue, and a fast download says nothing about the uplink.
+    case IpMode::kSaturated:
+      return aside_->cause == Cause::kLoad && smoothed_sent_ >= kBypass.lossy_rate_min;
     case IpMode::kHubRate: break;  // known, and not a prediction
   }
   return false;

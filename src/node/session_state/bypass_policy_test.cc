@@ -161,6 +161,14 @@ TEST(BypassPolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
   }
 }
 
+TEST(BypassPolicy, SlowUplinkKeepsItsQueueManagement) {
+  Server server{{{.managed = 2, .unaided = 2}, {.managed = 40, .unaided = 75}}, 40};
+  server.run(5s);
+  ASSERT_EQ(server.count_aside(), 2);
+  EXPECT_FALSE(server.transfers[0].policy.overrules(IpMode::kSaturated));
+  EXPECT_TRUE(server.transfers[1].policy.overrules(IpMode::kSaturated));
+}
+
 TEST(BypassPolicy, SlowHostReturnsOnlyOnce) {
   Server server{{{.managed = 40, .unaided = 90}}, 40};
   server.run(1h);
