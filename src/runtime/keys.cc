@@ -91,6 +91,23 @@ Result<json, Error> export_records(const store::Database& database) {
   return encode_values(*records);
 }
 
+// Exists if the hub was restored without this generation of the store, from a backup that had
+// nothing in it either. There is then no data that later backups could lack.
+std::string empty_store_marker(const kv::StoreAddress& address) {
+  return kv::storage_name(address) + ".empty";
+}
+
+Result<void, Error> mark_empty_store(const store::StateStore& state, const store::Identity& own) {
+  const auto location = read_authority(state, own).store_location();
+  if (!own.id().is_hub() || (location && location->current.hub != own.id())) return {};
+  // A founder that has never run has no records yet, and only the first generation.
+  const kv::StoreAddress address = location ? location->current : kv::StoreAddress();
+  kv::SqliteStorage storage(state.directory(), address);
+  if (kv::Store(storage, address.generation).execute(kv::Inspect()).status != kv::Status::kMissing)
+    return {};
+  return state.write_file(empty_store_marker(address), {});
+}
+
 // Returns JSON null unless the node serves the store. A backup without its data must not replace
 // one that has it.
 Result<json, Error> export_store(const store::StateStore& state, const store::Identity& own,
@@ -105,6 +122,10 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
     return Fail(Error{Errc::kUnavailable, "the key-value store is in etcd, but hub.etcd is not set",
                       Remedy::kCheckConfig});
   auto rows = kv::Store(*storage, address.generation).dump_all();
+  const bool is_missing = !rows && rows.error().status == kv::Status::kMissing;
+  if (std::error_code ignored;
+      is_missing && std::filesystem::exists(state.directory() / empty_store_marker(address), ignored))
+    return json();
   if (!rows) return Fail(kv::to_error(rows.error()));
   return json(crypto::to_base64(kv::encode(kv::Response{.entries = *std::move(rows)})));
 }
@@ -150,7 +171,21 @@ struct NodeExport {
   store::Records files;
   store::Records records;
   store::Records metadata;
+  bool has_store_rows = false;
 };
+
+Result<kv::Entries, Error> decode_store(const std::string& encoded) {
+  auto rows = kv::parse_response(crypto::from_base64(encoded).value_or(ByteVector()));
+  if (!rows) return Fail(invalid_export_error("the key-value store is malformed"));
+  return std::move(rows->entries);
+}
+
+// A malformed store counts as data, but does not prevent restoring the node.
+bool has_store_rows(const json& document) {
+  if (!document.contains("kv") || !document.at("kv").is_string()) return false;
+  const auto rows = decode_store(document.at("kv").get_ref<const std::string&>());
+  return !rows || !rows->empty();
+}
 
 // Decodes everything, so that an invalid export is rejected before any state is erased.
 Result<NodeExport, Error> decode_export(std::string_view text) {
@@ -166,7 +201,7 @@ Result<NodeExport, Error> decode_export(std::string_view text) {
     if (!files->contains("enrollment.json"))
       return Fail(invalid_export_error("enrollment.json is missing"));
     return NodeExport{document->at("config").get<std::string>(), *std::move(files),
-                      *std::move(records), *std::move(metadata)};
+                      *std::move(records), *std::move(metadata), has_store_rows(*document)};
   } catch (const json::exception&) {
     return Fail(invalid_export_error("a required field is missing"));
   }
@@ -178,7 +213,7 @@ bool is_same_node(const store::StateStore& store, const store::Records& files) {
 }
 
 Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport exported) {
-  auto& [config_text, files, records, metadata] = exported;
+  auto& [config_text, files, records, metadata, had_rows] = exported;
   const auto created = io::make_directory(paths.config_file.parent_path(), 0700);
   if (!created) return Fail(created.error());
   std::error_code ignored;
@@ -204,6 +239,9 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport
   const auto identity = store::load_identity(*store);
   if (!identity) return Fail(identity.error());
   const auto& own = **identity;
+  if (!had_rows) {
+    if (auto marked = mark_empty_store(*store, own); !marked) return Fail(marked.error());
+  }
   return NodeSummary{own.id(), own.enrollment.current_name(), own.enrollment.network_name,
                      own.addresses()};
 }
@@ -380,9 +418,7 @@ Result<kv::Entries, Error> read_exported_store(std::string_view text) {
     return Fail(Error{Errc::kUsage,
                       "the backup is of a node that did not serve the key-value store",
                       Remedy::kUseStoreBackup});
-  auto rows = kv::parse_response(crypto::from_base64(*encoded).value_or(ByteVector()));
-  if (!rows) return Fail(invalid_export_error("the key-value store is malformed"));
-  return std::move(rows->entries);
+  return decode_store(*encoded);
 }
 
 Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::string_view text) {

@@ -138,6 +138,24 @@ def test_a_restored_hub_serves_nothing_until_the_store_is_restored(cluster, work
     mirror.expect({"early": "1"})
 
 
+def test_a_restored_hub_whose_store_was_empty_can_be_backed_up(cluster, workdir):
+    cluster.bootstrap()
+    hub, backup, newer = cluster.hubs[0], f"{workdir}/backup", f"{workdir}/newer"
+    hub.run("hub", "backup", backup)
+    kv(hub, "put", "late", "1")
+    hub.run("hub", "backup", newer)
+    for _ in range(2):  # the second round restores a backup without a store
+        hub.stop()
+        shutil.rmtree(hub.dir)
+        hub.run("hub", "restore", backup)
+        cluster.start(hub)
+        hub.run("hub", "backup", backup)
+    fails(hub, "contains the key-value store", "hub", "backup", newer)
+    hub.run("wait", "--peer", "hub-2")
+    kv(hub, "restore", newer)
+    assert kv(hub, "get", "late") == "1"
+
+
 def test_retiring_a_hub_does_not_strand_the_store(cluster, workdir):
     cluster.bootstrap()
     first, second = cluster.hubs

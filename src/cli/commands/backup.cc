@@ -64,7 +64,13 @@ void note_suspended_tokens(const Context& context, const Arguments& arguments) {
 
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path) {
-  if (!runtime::read_exported_store(text)) return;
+  const auto rows = runtime::read_exported_store(text);
+  if (!rows) return;
+  if (rows->empty()) {
+    return print_note(context, arguments,
+                      "the key-value store was empty; if you use it and it was lost too, run "
+                      "`ginnel kv restore --empty` on a node with an admin key");
+  }
   print_note(context, arguments,
              "if the key-value store was lost too, start the hub, then run `ginnel kv restore " +
                  path + "` on a node with an admin key");
