@@ -246,6 +246,10 @@ constexpr std::array kChecks = {
                    "A subnet route or exit node has no working router: all are offline or blocked, "
                    "or none advertises what the policy assigns. A hub checks every assigned route, "
                    "and warns when a peer lacks another. See `ginnel route ls`."},
+    CheckParagraph{"E_NO_GATEWAY",
+                   "The gateway of some WireGuard clients is offline or no longer a member, so "
+                   "they cannot reach the network. Hubs report this. Start the gateway, export the "
+                   "clients with another one, or revoke them. See `ginnel nodes`."},
     CheckParagraph{"E_UDP_BUFFERS",
                    "The system limit on socket receive buffers is low, so packet bursts may be "
                    "dropped. `ginnel doctor --fix` raises net.core.rmem_max and wmem_max until "

@@ -225,7 +225,7 @@ std::string reported_problems(const std::string& name,
                               const Style& style) {
   if (!health) return "";
   std::vector<doc::Problem> entries;
-  for (const auto& [code, severity, text] : *health)
+  for (const auto& [code, severity, text, subject] : *health)
     entries.push_back({.severity = severity, .text = name + ": " + text + " [" + code + "]"});
   return render_health(entries, style);
 }

@@ -1,5 +1,6 @@
 #include "cli/render_nodes.h"
 
+#include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "cli/paging.h"
 #include "cli/table.h"
@@ -17,6 +18,29 @@ std::string health_text(const doc::NodeRow& node) {
   if (!node.health) return "-";
   if (node.health->empty()) return "ok";
   return node.health->front().severity;  // errors come first
+}
+
+std::string render_problem_group(const doc::ProblemGroup& group, const Style& style) {
+  if (group.reports.empty()) return "";
+  std::string nodes = join_text(group.nodes, ", ");
+  if (group.count > group.nodes.size())
+    nodes += " and " + std::to_string(group.count - group.nodes.size()) + " more";
+  const doc::ProblemGroup::Report& worst = group.reports.front();
+  const auto heading = [&](const std::string& text) {
+    return render_health({{.severity = worst.severity, .text = text}}, style);
+  };
+  if (group.subject.empty()) return heading(nodes + ": " + worst.text + " [" + worst.code + "]");
+  std::string out = heading(nodes + (group.count == 1 ? " reports" : " report") + " a problem with " + group.subject);
+  for (const auto& [node, code, severity, text] : group.reports)
+    out += "    " + node + ": " + text + " [" + code + "]\n";
+  return out;
+}
+
+std::string render_problem_groups(const doc::Nodes& list, const Style& style) {
+  std::string out;
+  for (const doc::ProblemGroup& group : list.problems) out += render_problem_group(group, style);
+  if (list.omitted_problems == 0) return out;
+  return out + std::to_string(list.omitted_problems) + " more; narrow them down with --search\n";
 }
 
 void add_tenure_columns(Table& table, const auto& rows) {
@@ -53,16 +77,14 @@ std::string render_tags(const std::map<std::string, std::string>& tags) {
 std::string render_nodes(const doc::Nodes& list, const Style& style) {
   Table table({"NAME", "ID", "ADDRESS", "STATE", "LAST SEEN", "VERSION", "HEALTH", "EXPIRES",
                "ENROLLED VIA", "TAGS"});
-  std::string problems;
   for (const doc::NodeRow& node : list.nodes) {
-    problems += reported_problems(node.name, node.health, style);
     table.add({or_dash(node.name), or_dash(node.id), or_dash(node.address),
                state_text(node.state, style), age_cell(parse_rfc3339(node.last_seen), style),
                or_dash(node.version), health_text(node), expiry_text(node), enrollment_text(node),
                or_dash(render_tags(node.tags))});
   }
   add_tenure_columns(table, list.nodes);
-  return table.text() + page_footer(list.nodes.size(), list.omitted) + problems;
+  return table.text() + page_footer(list.nodes.size(), list.omitted) + render_problem_groups(list, style);
 }
 
 std::string render_invites(const doc::Invites& list) {

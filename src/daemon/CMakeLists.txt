@@ -7,7 +7,7 @@ ginnel_module(daemon COLD
     dns_relay.cc overlay_dns.cc api/name_lookup.cc api/policy_api.cc api/traffic_report.cc
     api/api_router.cc
     api/map_api.cc api/node_selection.cc api/master_api.cc api/ping_api.cc
-    api/api_table.cc api/route_api.cc
+    api/api_table.cc api/problem_groups.cc api/route_api.cc
     api/wait_api.cc api/wg_choices.cc api/wg_client_api.cc api_access.cc
     api/attach_api.cc accept_rules.cc
     cluster/cluster_api.cc cluster/documents.cc cluster/event_log.cc cluster/line_writer.cc
@@ -26,6 +26,7 @@ ginnel_module(daemon COLD
     ginnel_runtime_forwarding
     ginnel_runtime_gossip ginnel_broker ginnel_status ginnel_apps ginnel_gateway
   TESTS api/api_table_test.cc api/node_selection_test.cc node_events_test.cc
+    api/problem_groups_test.cc
     api/wg_choices_test.cc undelivered_log_test.cc diagnostics/checks_test.cc
     diagnostics/hub_probe_test.cc diagnostics/netcheck_test.cc
     log/log_test.cc tun/tun_link_test.cc web_ui/access_policy_test.cc web_ui/feed_test.cc

@@ -22,6 +22,7 @@
 #include "runtime/doc/command_hints.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/status/health.h"
+#include "runtime/status/subjects.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
 
@@ -672,6 +673,39 @@ std::vector<Address> Daemon::tun_addresses() const {
   return routes_ ? routes_->device_addresses() : std::vector<Address>();
 }
 
+// A failed router is noticed in several ways, and by the router itself. All get the same subject.
+void Daemon::add_route_problems(DaemonInfo& info) const {
+  std::vector<doc::Problem>& out = info.shared_problems;
+  std::ranges::copy(route_coverage_.outages(), std::back_inserter(out));
+  std::ranges::copy(route_coverage_.stale_rules(), std::back_inserter(out));
+  if (!routes_) return;
+  Ranges blocked;
+  for (const auto& [range, error] : routes_->blocked()) blocked.insert(range);
+  const std::string own_subject = router_subject({node().self().name}, blocked);
+  for (const auto& [range, error] : routes_->blocked())
+    out.push_back(health_warning("E_FORWARDING", error, own_subject));
+  for (const auto& [range, error] : info.broken_routes)
+    out.push_back(health_warning("E_FORWARDING", error, route_coverage_.subject_for(range)));
+  if (const auto error = routes_->missing_exit())
+    out.push_back(health_warning(code_name(error->code), *error, route_coverage_.subject_for(kAllIpv4)));
+}
+
+// An office's resolver is not at fault if the route to it has failed.
+void Daemon::add_resolver_problems(DaemonInfo& info) const {
+  const auto outage_for = [&](const ResolverProblem& problem) {
+    return problem.resolver ? route_coverage_.subject_for(Prefix::host(*problem.resolver)) : "";
+  };
+  for (const ResolverProblem& problem : overlay_dns_.split_problems()) {
+    info.shared_problems.push_back(
+        health_warning(code_name(problem.error.code), problem.error, outage_for(problem)));
+  }
+  const auto silent = overlay_dns_.silent_resolver();
+  if (!silent) return;
+  std::string subject = outage_for(*silent);
+  if (subject.empty() && silent->resolver) subject = "resolver " + silent->resolver->text();
+  info.shared_problems.push_back(health_warning("E_NAMES", silent->error, subject));
+}
+
 DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   registry_checks_.update(node(), delay);
   DaemonInfo out = engine_info(engine_, started_, warnings_, registry_checks_, rates_);
@@ -687,12 +721,11 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();
-    out.forwarding_problems = routes_->forwarding_problems(out.broken_routes);
+    out.forwarding_problems = routes_->forwarding_problems();
   }
-  out.missing_routers = route_coverage_.outages();
-  std::ranges::copy(route_coverage_.stale_rules(), std::back_inserter(out.route_problems));
+  add_route_problems(out);
+  add_resolver_problems(out);
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
-  std::ranges::copy(overlay_dns_.split_problems(), std::back_inserter(out.route_problems));
   for (const std::string& problem : host_problems())
     out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
   if (web_ui_) web_ui_->describe(out);

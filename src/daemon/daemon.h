@@ -136,6 +136,8 @@ class Daemon {
   void report_host_change(const std::string& text);
   std::vector<std::string> host_problems() const;
   NameTable::Sources name_sources() const;
+  void add_route_problems(DaemonInfo& info) const;
+  void add_resolver_problems(DaemonInfo& info) const;
   void open_names();
   bool has_dns_server() const { return overlay_dns_.server() || (names_ && names_->server()); }
   void open_routes();

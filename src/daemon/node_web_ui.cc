@@ -11,6 +11,7 @@
 #include "runtime/admin/calls.h"
 #include "runtime/doc/cluster.h"
 #include "runtime/status/health.h"
+#include "runtime/status/subjects.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
@@ -34,10 +35,15 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
   if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
-    const auto health = reported_health(node.sightings().find(io::now(), record.id));
+    const auto health = reported_health(node.sightings().find(io::now(), record.id), record.name);
     if (!node.is_hub() || !health) return;
     web_ui::ProblemCounts& counts = out.health[record.is_ephemeral ? "(ephemeral)" : record.name];
-    for (const doc::ReportedProblem& problem : *health) ++counts[{problem.code, problem.severity}];
+    for (const doc::ReportedProblem& problem : *health) {
+      // Ephemeral nodes come and go, so their names must not become labels.
+      const bool is_transient =
+          record.is_ephemeral && problem.subject == node_subject(record.name, false);
+      ++counts[{problem.code, problem.severity, is_transient ? "ephemeral nodes" : problem.subject}];
+    }
   };
   add(node.self());
   for (const auto& [id, peer] : node.directory().peers()) add(peer.record);
@@ -186,7 +192,9 @@ void NodeWebUi::handle_request(const local_api::Request& request,
   const auto status = doc::decode<doc::Status>(fetch_document("/v1/status" + page));
   const auto members = doc::decode<doc::Members>(fetch_document("/v1/members?limit=0"));
   if (!status || !members) return responder.fail(status ? members.error() : status.error());
-  responder.metrics(web_ui::metrics_text(*status, *members, collect_counters(engine_, drops_())));
+  web_ui::Counters counters = collect_counters(engine_, drops_());
+  counters.health = problem_series_.admit(io::now(), counters.health);
+  responder.metrics(web_ui::metrics_text(*status, *members, counters));
 }
 
 void NodeWebUi::list_nodes(const std::string& target, const local_api::Responder& responder) {

@@ -4,6 +4,7 @@
 #include "daemon/control_socket.h"
 #include "daemon/drop_log.h"
 #include "daemon/web_ui/liveness_probe.h"
+#include "daemon/web_ui/metrics.h"
 #include "daemon/web_ui/web_server.h"
 #include "runtime/engine/engine.h"
 #include "runtime/status/documents.h"
@@ -46,6 +47,7 @@ class NodeWebUi {
   std::optional<Error> listen_error_;
   io::Alarm retry_alarm_;
   web_ui::LivenessProbe liveness_probe_;
+  web_ui::ProblemSeries problem_series_;
   web_ui::WebServer server_;
 };
 

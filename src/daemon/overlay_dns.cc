@@ -211,8 +211,8 @@ UpstreamQuery::Relay OverlayDns::relay_for(const Address& client) {
   };
 }
 
-std::vector<Error> OverlayDns::split_problems() const {
-  std::vector<Error> out;
+std::vector<ResolverProblem> OverlayDns::split_problems() const {
+  std::vector<ResolverProblem> out;
   // It is no fault if the policy gives the route only to a gateway's clients.
   const std::vector<Prefix> clients = engine_.node().wg_clients().served_addresses();
   const auto is_usable = [&](const Endpoint& resolver) {
@@ -223,11 +223,12 @@ std::vector<Error> OverlayDns::split_problems() const {
   };
   for (const auto& [domain, resolvers] : engine_.node().dns().split) {
     if (!missed_until_.contains(domain) || std::ranges::any_of(resolvers, is_usable)) continue;
-    out.push_back({Errc::kUnreachable,
+    const Error error{Errc::kUnreachable,
                    "names in " + domain +
                        " do not resolve: no active route leads to its resolver " +
                        resolvers.front().address.text(),
-                   "see `ginnel route ls`, and accept a route if there is none"});
+                   "see `ginnel route ls`, and accept a route if there is none"};
+    out.push_back({error, resolvers.front().address});
   }
   return out;
 }
@@ -275,6 +276,10 @@ std::optional<Error> OverlayDns::resolver_error() const {
                    "use another DNS server, or create the network with a different --cidr"};
     }
   }
+  return std::nullopt;
+}
+
+std::optional<ResolverProblem> OverlayDns::silent_resolver() const {
   return monitor_ ? monitor_->failure() : std::nullopt;
 }
 

@@ -39,13 +39,15 @@ class OverlayDns {
   // access rules must let `client` query it.
   bool may_forward(const Address& client, const Endpoint& resolver) const;
   // One error for each split domain that was queried recently, but has no usable resolver.
-  std::vector<Error> split_problems() const;
+  std::vector<ResolverProblem> split_problems() const;
   // Call every few seconds. Checks nothing unless this node forwards queries.
   void check_resolvers(bool forwards_queries);
   // See DnsServerOptions::on_no_response.
   void handle_no_response(const std::string& name);
-  // Set while resolvers have a route but do not respond, or while the overlay hides the host's.
+  // Set while the overlay hides the host's resolvers.
   std::optional<Error> resolver_error() const;
+  // Set while resolvers have a route but do not respond.
+  std::optional<ResolverProblem> silent_resolver() const;
 
   bool is_needed() const;
   // Call when clients or routes change. `addresses` are the TUN device's addresses.

@@ -2,7 +2,10 @@
 
 #include <spdlog/spdlog.h>
 
+#include "base/join_text.h"
 #include "daemon/route_manager.h"
+#include "runtime/admin/calls.h"
+#include "runtime/status/subjects.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
 
@@ -11,6 +14,8 @@ namespace {
 
 // The time that a starting node gets to learn the policy and the routers.
 constexpr Nanoseconds kRouteSettleTime = 10s;
+// The names or ranges that a problem's text spells out.
+constexpr std::size_t kListedMax = 4;
 // State key for `had_assigned_exit_`.
 constexpr std::string_view kHadExitState = "had-exit";
 
@@ -52,16 +57,49 @@ Ranges unadvertised_ranges(const runtime::Engine& engine, const std::vector<Acce
   return out;
 }
 
-std::vector<Error> find_outages(const runtime::Engine& engine) {
-  const node::Node& node = engine.node();
-  const std::vector<AcceptRule> assigned = watched_assignments(engine);
-  std::vector<Error> out;
-  for (const Prefix& range : unadvertised_ranges(engine, assigned)) {
-    out.push_back({Errc::kUnreachable,
-                   "the policy assigns " + range.text() + ", but none of its routers advertises it",
-                   "compare `ginnel route ls` with `ginnel policy show`, and check the routers"});
+struct Outages {
+  std::vector<doc::Problem> problems;
+  std::map<Prefix, std::string> subjects;
+  std::map<Id, std::string> sole_routers;  // with the subjects of their outages
+
+  void add(const Error& error, const Ranges& ranges, const std::string& subject) {
+    problems.push_back(health_error(kNoRouterCode, error, subject));
+    for (const Prefix& range : ranges) subjects[range] = subject;
   }
-  std::map<Prefix, bool> is_served;
+};
+
+void add_unadvertised_ranges(const runtime::Engine& engine, const std::vector<AcceptRule>& assigned,
+                             Outages& out) {
+  std::map<std::set<std::string>, Ranges> by_routers;
+  for (const Prefix& range : unadvertised_ranges(engine, assigned)) {
+    std::set<std::string> selectors;
+    for (const AcceptRule& rule : assigned) {
+      if (rule.range == range) selectors.insert(rule.via);
+    }
+    by_routers[selectors].insert(range);
+  }
+  for (const auto& [selectors, ranges] : by_routers) {
+    for (const Prefix& range : ranges) {
+      out.add({Errc::kUnreachable,
+               "the policy assigns " + range.text() + " to " + join_first(selectors, kListedMax) +
+                   ", but none of its routers advertises it",
+               "compare `ginnel route ls` with `ginnel policy show`, and check the routers"},
+              {range}, router_subject(selectors, ranges));
+    }
+  }
+}
+
+bool has_failed(const node::Node& node, const node::RouteEntry& entry) {
+  return is_router_down(node, lookup_peer(node, entry.router)) ||
+         node.health().is_blocked(entry.router, entry.range);
+}
+
+// The ranges that have no working router, by their routers.
+std::map<std::set<Id>, Ranges> unserved_ranges(const runtime::Engine& engine,
+                                               const std::vector<AcceptRule>& assigned) {
+  const node::Node& node = engine.node();
+  std::map<Prefix, std::set<Id>> failed_routers;
+  Ranges served;
   for (const node::RouteEntry& entry : node.routes().entries()) {
     const auto assigns = [&](const AcceptRule& rule) {
       return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
@@ -69,24 +107,93 @@ std::vector<Error> find_outages(const runtime::Engine& engine) {
     const bool is_used = entry.is_accepted && !entry.conflict;
     const bool is_watched = node.is_hub() && std::ranges::any_of(assigned, assigns);
     if (!(is_used || is_watched) || advertises(engine, entry.range)) continue;
-    is_served[entry.range] |= !is_router_down(node, lookup_peer(node, entry.router)) &&
-                              !node.health().is_blocked(entry.router, entry.range);
+    if (has_failed(node, entry)) {
+      failed_routers[entry.range].insert(entry.router);
+    } else {
+      served.insert(entry.range);
+    }
   }
-  for (const auto& [range, has_router] : is_served) {
-    if (has_router) continue;
-    out.push_back({Errc::kUnreachable,
-                   range.text() + " is unreachable: all of its routers are offline or blocked",
-                   "check the routers that `ginnel route ls` lists"});
+  std::map<std::set<Id>, Ranges> out;
+  for (const auto& [range, routers] : failed_routers) {
+    if (!served.contains(range)) out[routers].insert(range);
   }
+  return out;
+}
+
+// Nodes accept different parts of what a router advertises. For them to agree on the subject, it
+// lists all ranges that these routers fail to forward, whether this node uses them or not.
+Ranges failed_ranges(const node::Node& node, const std::set<Id>& routers) {
+  Ranges out;
+  for (const Id& router : routers) {
+    const auto [begin, end] = node.routes().entries().equal_range(router);
+    for (auto entry = begin; entry != end; ++entry) {
+      if (has_failed(node, *entry)) out.insert(entry->range);
+    }
+  }
+  return out;
+}
+
+void add_failed_routers(const node::Node& node, const std::set<Id>& routers, const Ranges& ranges,
+                        Outages& out) {
+  std::set<std::string> names;
+  bool is_any_online = false;
+  for (const Id& router : routers) {
+    const PeerInfo peer = lookup_peer(node, router);
+    names.insert(peer.name);
+    is_any_online |= !is_router_down(node, peer);
+  }
+  const std::string list = join_first(names, kListedMax);
+  std::string text = join_first(ranges, kListedMax, &Prefix::text);
+  text += ranges.size() == 1 ? " is unreachable: " : " are unreachable: ";
+  if (names.size() == 1) {
+    text += "the router " + list + (is_any_online ? " does not forward" : " is offline");
+  } else {
+    text += "the routers " + list + (is_any_online ? " are offline or do not forward" : " are offline");
+  }
+  // A hub that is down is reported anyway, and the loss of its routes is part of that problem.
+  const bool is_lost_hub = routers.size() == 1 && routers.begin()->is_hub() && !is_any_online;
+  const std::string subject =
+      is_lost_hub ? node_subject(list, true) : router_subject(names, failed_ranges(node, routers));
+  out.add({Errc::kUnreachable, text, "run `ginnel status` on " + list}, ranges, subject);
+  if (routers.size() == 1) out.sole_routers[*routers.begin()] = subject;
+}
+
+// A WireGuard client can neither fail over nor report a problem, so the hubs watch its gateway.
+void add_lost_gateways(const node::Node& node, Outages& out) {
+  std::map<Id, std::vector<std::string>> clients;
+  for (const auto& [name, client] : node.clients().all()) clients[client.gateway].push_back(name);
+  clients.erase(node.self().id);
+  for (const auto& [id, names] : clients) {
+    const PeerInfo gateway = lookup_peer(node, id);
+    if (!is_router_down(node, gateway)) continue;
+    const std::string name = admin::name_of(node, id);
+    const Error error{Errc::kUnreachable,
+                      "the gateway " + name + " is offline, which cuts off its WireGuard clients: " +
+                          join_first(names, kListedMax),
+                      "start it again, or export the clients with another gateway"};
+    const auto router = out.sole_routers.find(id);
+    const std::string subject =
+        router != out.sole_routers.end() ? router->second : node_subject(name, id.is_hub());
+    out.problems.push_back(health_error(kNoGatewayCode, error, subject));
+  }
+}
+
+Outages find_outages(const runtime::Engine& engine) {
+  const std::vector<AcceptRule> assigned = watched_assignments(engine);
+  Outages out;
+  add_unadvertised_ranges(engine, assigned, out);
+  for (const auto& [routers, ranges] : unserved_ranges(engine, assigned))
+    add_failed_routers(engine.node(), routers, ranges, out);
+  if (engine.node().is_hub()) add_lost_gateways(engine.node(), out);
   return out;
 }
 
 // Accepting a revoked router's successor is the operator's decision: the rule has the router's Id
 // so that a reassigned name cannot capture the traffic.
-std::vector<Error> find_stale_rules(const runtime::Engine& engine) {
+std::vector<doc::Problem> find_stale_rules(const runtime::Engine& engine) {
   const std::vector<AcceptRule>& rules = engine.config().routes.accept;
   Ranges unadvertised = unadvertised_ranges(engine, rules);
-  std::vector<Error> out;
+  std::vector<doc::Problem> out;
   for (const AcceptRule& rule : rules) {
     const std::string revoked = revoked_name(engine.node(), rule.via);
     const bool is_missed = rule.range && unadvertised.erase(*rule.range) > 0;
@@ -100,17 +207,17 @@ std::vector<Error> find_stale_rules(const runtime::Engine& engine) {
       if (other.range == rule.range && other != rule && !revoked.empty())
         routers += " --via " + other.via;
     }
-    out.push_back(
-        {Errc::kUnreachable, "this node accepts " + range + ", but " + cause,
-         "ginnel route accept " + range + " --via " + routers + ", or ginnel route rm " + range});
+    const Error error{Errc::kUnreachable, "this node accepts " + range + ", but " + cause,
+         "ginnel route accept " + range + " --via " + routers + ", or ginnel route rm " + range};
+    out.push_back(health_warning(code_name(error.code), error));
   }
   return out;
 }
 
-void replace_and_log(std::vector<Error>& known, std::vector<Error> found, std::string_view code) {
-  for (const Error& problem : found) {
-    if (std::ranges::count(known, problem.text, &Error::text) == 0)
-      spdlog::warn("{} [{}]", problem.text, code);
+void replace_and_log(std::vector<doc::Problem>& known, std::vector<doc::Problem> found) {
+  for (const doc::Problem& problem : found) {
+    if (std::ranges::count(known, problem.text, &doc::Problem::text) == 0)
+      spdlog::warn("{} [{}]", problem.text, problem.code);
   }
   known = std::move(found);
 }
@@ -131,19 +238,27 @@ void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
     had_assigned_exit_ = expects_exit;
     engine.save(kHadExitState, to_vector(bytes_of(expects_exit ? "yes" : "no")));
   }
-  std::vector<Error> found;
+  Outages found;
   if (uptime >= kRouteSettleTime) {
     found = find_outages(engine);
-    replace_and_log(stale_rules_, find_stale_rules(engine), code_name(Errc::kUnreachable));
+    replace_and_log(stale_rules_, find_stale_rules(engine));
   }
   if (expects_exit && !has_exit) {
-    found.push_back({Errc::kUnreachable,
+    found.add({Errc::kUnreachable,
                      "routes.kill_switch is set, but no exit node is selected, so internet "
                      "traffic leaves directly",
                      "assign an exit node in the policy, accept one with `ginnel route accept "
-                     "0.0.0.0/0`, or turn routes.kill_switch off"});
+                     "0.0.0.0/0`, or turn routes.kill_switch off"}, {}, "");
   }
-  replace_and_log(outages_, std::move(found), kNoRouterCode);
+  replace_and_log(outages_, std::move(found.problems));
+  subjects_ = std::move(found.subjects);
+}
+
+std::string RouteCoverage::subject_for(const Prefix& destination) const {
+  for (const auto& [range, subject] : subjects_) {
+    if (is_exit(range) ? is_exit(destination) : covers(range, destination)) return subject;
+  }
+  return "";
 }
 
 }  // namespace ginnel::daemon

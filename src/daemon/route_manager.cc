@@ -463,16 +463,13 @@ std::map<Prefix, Error> RouteManager::broken() const {
   return out;
 }
 
-std::vector<Error> RouteManager::forwarding_problems(
-    const std::map<Prefix, Error>& broken_routes) const {
+std::vector<Error> RouteManager::forwarding_problems() const {
   std::vector<Error> out;
   for (const auto& failure : {router_failure(), routes_failure(),
                               error_with_context(report_.outcome.firewall,
                                                  "the overlay is not protected from the LAN")}) {
     if (failure) out.push_back(*failure);
   }
-  for (const auto& [range, error] : blocked()) out.push_back(error);
-  for (const auto& [range, error] : broken_routes) out.push_back(error);
   std::ranges::copy(report_.lan_problems, std::back_inserter(out));
   return out;
 }
@@ -491,12 +488,14 @@ std::vector<Error> RouteManager::problems() const {
                    "WireGuard client " + name + " has no tunnel: its name or key is in use here",
                    "revoke the client, and export it under another name"});
   }
-  if (!exit_node() && uses_exit(engine_)) {
-    out.push_back({Errc::kUnreachable,
-                   "no accepted exit node is available, so this host has no internet access",
-                   "ginnel route rm 0.0.0.0/0"});
-  }
   return out;
+}
+
+std::optional<Error> RouteManager::missing_exit() const {
+  if (exit_node() || !uses_exit(engine_)) return std::nullopt;
+  return Error{Errc::kUnreachable,
+               "no accepted exit node is available, so this host has no internet access",
+               "ginnel route rm 0.0.0.0/0"};
 }
 
 }  // namespace ginnel::daemon

@@ -48,10 +48,11 @@ class RouteManager {
   std::string egress_interface(const Address& destination) const;
   const std::string& device() const { return tun_.device().name(); }
   std::optional<Id> exit_node() const;
-  // Problems to show in `ginnel status`. Those with the kernel have the code E_FORWARDING.
-  // `broken_routes` is the result of broken(), which queries the kernel for every range.
-  std::vector<Error> forwarding_problems(const std::map<Prefix, Error>& broken_routes) const;
+  // Problems to show in `ginnel status`. Those with the kernel have the code E_FORWARDING,
+  // like those of blocked() and broken().
+  std::vector<Error> forwarding_problems() const;
   std::vector<Error> problems() const;
+  std::optional<Error> missing_exit() const;
   // What the accepted routes take away from the host even when they work as intended.
   std::vector<Error> side_effects() const;
 

@@ -82,3 +82,20 @@ def test_fallback_resolver_outlasts_the_gateway_and_the_owner(lab):
     wait_for("the fallback answers", lambda: resolve() == HUB[0])
     lab.hub.kill()
     assert resolve() == HUB[0]
+
+
+def test_hub_reports_a_lost_gateway_while_it_has_clients(lab):
+    def problem():
+        return next((entry for entry in lab.hub.status()["health"] if entry["code"] == "E_NO_GATEWAY"), {})
+
+    gateway = lab.laptop.name
+    lab.hub.cli("wg", "export", "phone", "--via", gateway, "--endpoint", "vpn.example.org:7700")
+    lab.laptop.stop()
+    offline = wait_for("the gateway is missed", problem)
+    assert (offline["severity"], offline["subject"]) == ("error", f"node {gateway}") and "phone" in offline["text"]
+    lab.laptop.up()
+    wait_for("the error clears", lambda: not problem())
+    lab.hub.cli("revoke", gateway)
+    wait_for("the orphan is reported", lambda: "no longer a member" in problem().get("text", ""))
+    lab.hub.cli("revoke", "phone")
+    wait_for("a gateway without clients is not missed", lambda: not problem())

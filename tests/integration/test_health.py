@@ -75,7 +75,7 @@ def test_standby_takes_over_from_a_router_that_does_not_forward(ginnel, exit_sta
         assert route_states(client, SUBNET) == {active.name: "blocked", standby.name: "active"}
         wait_for_codes(hub, active, "E_FORWARDING")
         assert route_states(hub, SUBNET)[active.name] == "blocked"
-        assert f"! {active.name}: " in hub.cli("nodes")
+        assert f"a problem with router {active.name} ({SUBNET})" in hub.cli("nodes")
         if repair:
             active.ns.run(*repair.format(**names).split())
     wait_for_codes(hub, standby)
@@ -179,7 +179,13 @@ def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
     wait_for("routers do not clash", lambda: route_states(routers[0], SUBNET).get(names[1]) == "offered")
     for router in routers:
         router.stop()
-    wait_for_warning("all of its routers are offline")
+    wait_for_warning(f"the routers {', '.join(sorted(names))} are offline")
+
+    def causes():
+        return [(group["subject"], sorted(group["nodes"])) for group in hub.json("nodes").get("problems", [])]
+    subject = f"routers {', '.join(sorted(names))} ({SUBNET})"
+    wait_for("the outage is listed once", lambda: causes() == [(subject, sorted([hub.name, client.name]))])
+    assert [problem["subject"] for problem in hub.status()["health"]] == [subject]
     assert set(route_states(client, SUBNET).values()) == {"blocked"}
     client.cli("route", "rm", SUBNET)
     wait_for_codes(hub, client)

@@ -68,7 +68,7 @@ def test_restored_sole_hub_needs_recovery(ginnel, workdir):
     assert any(check["text"] == outage(hub) and check["severity"] == "error" for check in checks)
     with urllib.request.urlopen(f"http://{web_ui}/metrics") as response:
         metrics = response.read().decode()
-    assert 'ginnel_health_problems{code="E_NO_QUORUM",severity="error"} 1' in metrics
+    assert 'ginnel_health_problems{code="E_NO_QUORUM",severity="error",subject="the Master"} 1' in metrics
     assert 'ginnel_master_outage{cause="lost_state"} 1' in metrics
     hub.run("hub", "recover", "--yes")
     assert wait_until(lambda: master(hub))["fence"] > before["fence"]

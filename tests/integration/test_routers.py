@@ -211,7 +211,7 @@ def test_router_that_is_revoked_or_down(lab):
     router.stop()
     wait_for("the hub reports the outage", lambda: "warning E_NO_ROUTER" in health(hub))
     assert "error" not in health(hub), "a member's report must not raise an error on the hub"
-    assert not is_healthy(hub) and "all of its routers are offline" in hub.cli("nodes", "--search", "E_NO_ROUTER")
+    assert not is_healthy(hub) and "the router gw is offline" in hub.cli("nodes", "--search", "E_NO_ROUTER")
     laptop.stop()
     wait_for("a route that no node uses is not missed", lambda: is_healthy(hub))
 

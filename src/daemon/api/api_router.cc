@@ -260,7 +260,7 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);
   out.pinned_by = view.path_pinned_by(*id);
-  out.health = reported_health(daemon_.node().sightings().find(io::now(), *id));
+  out.health = reported_health(daemon_.node().sightings().find(io::now(), *id), out.peer.name);
   if (info.path.kind != PathKind::kNone) {
     const auto [verdict, last_change] = view.path_explanation(*id);
     out.selection = doc::Why::Selection{std::string(path::verdict_text(verdict))};

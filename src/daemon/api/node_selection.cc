@@ -2,10 +2,14 @@
 
 #include <fnmatch.h>
 
+#include "daemon/api/problem_groups.h"
 #include "runtime/local_api/page.h"
 
 namespace ginnel::daemon {
 namespace {
+
+// Further groups are only counted. A search narrows them down.
+constexpr std::size_t kProblemGroupsMax = 50;
 
 bool is_unhealthy(const doc::NodeRow& row) { return row.health && !row.health->empty(); }
 
@@ -14,7 +18,7 @@ std::string node_search_text(const doc::NodeRow& row) {
                     " " + row.version + " " + row.tenure.owner;
   for (const auto& [key, value] : row.tags) out += " " + key + "=" + value;
   if (!is_unhealthy(row)) return out;
-  for (const doc::ReportedProblem& problem : *row.health) out += " " + problem.code;
+  for (const doc::ReportedProblem& problem : *row.health) out += " " + problem.code + " " + problem.subject;
   return out + " unhealthy";
 }
 
@@ -57,9 +61,18 @@ Result<doc::Nodes, Error> select_nodes(std::vector<doc::NodeRow> rows, std::stri
   out.hidden = std::erase_if(rows, [&](const doc::NodeRow& row) { return filter.hides(row); });
   std::ranges::stable_sort(rows, {},
                            [](const doc::NodeRow& row) { return std::tie(row.name, row.since); });
-  for (const doc::NodeRow& row : page->select(rows, node_search_text)) {
+  const std::vector<doc::NodeRow> other_pages = page->select(rows, node_search_text);
+  std::vector<const doc::NodeRow*> matches;
+  for (const doc::NodeRow& row : rows) matches.push_back(&row);
+  for (const doc::NodeRow& row : other_pages) {
+    matches.push_back(&row);
     doc::Omitted& omitted = doc::Omitted::add(out.omitted, row.state);
     if (is_unhealthy(row)) ++omitted.unhealthy;
+  }
+  out.problems = group_problems(matches);
+  if (out.problems.size() > kProblemGroupsMax) {
+    out.omitted_problems = out.problems.size() - kProblemGroupsMax;
+    out.problems.resize(kProblemGroupsMax);
   }
   out.nodes = std::move(rows);
   return out;

@@ -140,7 +140,7 @@ void PolicyApi::add_dns_state(doc::Policy& policy) const {
   if (publisher)
     policy.published_in = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
   add_dns_warnings(sources, publisher, policy.warnings);
-  for (const Error& problem : daemon_.overlay_dns().split_problems())
+  for (const auto& [problem, resolver] : daemon_.overlay_dns().split_problems())
     policy.warnings.push_back(problem.text + "; " + doc::command_hint(problem));
 }
 

@@ -119,10 +119,13 @@ doc::RouteList RouteApi::listing() const {
   std::map<Prefix, Error> broken;
   if (const RouteManager* manager = daemon_.routes()) {
     broken = manager->broken();
-    for (const auto& problems :
-         {manager->forwarding_problems(broken), manager->problems(), manager->side_effects()}) {
-      for (const Error& e : problems) warnings.push_back({e.text, doc::command_hint(e)});
-    }
+    const auto warn = [&](const Error& e) { warnings.push_back({e.text, doc::command_hint(e)}); };
+    for (const Error& problem : manager->forwarding_problems()) warn(problem);
+    for (const auto& [range, problem] : manager->blocked()) warn(problem);
+    for (const auto& [range, problem] : broken) warn(problem);
+    for (const Error& problem : manager->problems()) warn(problem);
+    if (const auto problem = manager->missing_exit()) warn(*problem);
+    for (const Error& effect : manager->side_effects()) warn(effect);
   }
   if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {
     warnings.push_back({"without a TUN device, only the proxy and `ginnel nc` use routes",

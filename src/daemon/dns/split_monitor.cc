@@ -34,13 +34,15 @@ void SplitMonitor::check(const Domains& domains) {
   }
 }
 
-std::optional<Error> SplitMonitor::failure() const {
+std::optional<ResolverProblem> SplitMonitor::failure() const {
   for (const auto& [domain, state] : states_) {
     if (state.failures < kSplitFailuresMax) continue;
     const std::string address = state.resolvers.front().address.text();
     const std::string names = domain == kInternetDomain ? "the internet's names" : domain;
-    return Error{Errc::kUnreachable, "no resolver of " + names + " responds",
+    const Error error{Errc::kUnreachable, "no resolver of " + names + " responds",
                  "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
+    if (domain == kInternetDomain) return ResolverProblem{error, std::nullopt};
+    return ResolverProblem{error, state.resolvers.front().address};
   }
   return std::nullopt;
 }

@@ -11,6 +11,11 @@ namespace ginnel::daemon {
 // Stands for all names outside the split domains (RFC 2606).
 inline constexpr const char* kInternetDomain = "example.org";
 
+struct ResolverProblem {
+  Error error;
+  std::optional<Address> resolver;  // the first of a split domain; unset for the host's own
+};
+
 class SplitMonitor {
  public:
   using Domains = wire::DnsSettings::ByName<std::vector<Endpoint>>;
@@ -25,7 +30,7 @@ class SplitMonitor {
     if (states_.contains(domain)) states_[domain].next_check = {};
   }
   // Set if none of a domain's resolvers responded to consecutive checks.
-  std::optional<Error> failure() const;
+  std::optional<ResolverProblem> failure() const;
 
  private:
   struct State {

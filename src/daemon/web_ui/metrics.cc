@@ -41,36 +41,20 @@ void add_self(MetricsText& out, const doc::Status& status, const Counters& count
   out.add(std::chrono::duration<double>(counters.longest_turn).count());
 
   ProblemCounts problems;
-  for (const doc::Problem& problem : status.health) ++problems[{problem.code, problem.severity}];
+  for (const doc::Problem& problem : status.health) ++problems[{problem.code, problem.severity, problem.subject}];
   out.family("health_problems", "Health problems reported by `ginnel status`.");
   for (const auto& [kind, count] : problems) {
-    out.add(count, {{"code", kind.first}, {"severity", kind.second}});
+    out.add(count, {{"code", kind.code}, {"severity", kind.severity}, {"subject", kind.subject}});
   }
 }
 
-// Gives series of their own to a page of nodes, the unhealthy ones first, and merges the others.
-std::map<std::string, ProblemCounts> bounded(const std::map<std::string, ProblemCounts>& nodes) {
-  constexpr std::size_t kOtherKindsMax = 64;  // the nodes choose the codes
-  std::map<std::string, ProblemCounts> out;
-  for (const bool is_healthy : {false, true}) {
-    for (const auto& [name, problems] : nodes) {
-      if (problems.empty() != is_healthy) continue;
-      ProblemCounts& counts = out[out.size() < local_api::kPageRows ? name : "(other)"];
-      for (const auto& [kind, count] : problems) {
-        if (counts.size() < kOtherKindsMax || counts.contains(kind)) counts[kind] += count;
-      }
-    }
-  }
-  return out;
-}
-
-void add_node_health(MetricsText& out, const std::map<std::string, ProblemCounts>& nodes) {
+void add_node_health(MetricsText& out, const ProblemsByNode& nodes) {
   out.family("node_healthy", "On a hub, 1 if the node reports no problem.");
   for (const auto& [name, problems] : nodes) out.add(problems.empty(), {{"node", name}});
   out.family("node_problems", "On a hub, the health problems that each node reports.");
   for (const auto& [name, problems] : nodes) {
     for (const auto& [kind, count] : problems)
-      out.add(count, {{"node", name}, {"code", kind.first}, {"severity", kind.second}});
+      out.add(count, {{"node", name}, {"code", kind.code}, {"severity", kind.severity}, {"subject", kind.subject}});
   }
 }
 
@@ -191,6 +175,31 @@ void add_counters(MetricsText& out, const Counters& counters) {
 
 }  // namespace
 
+ProblemsByNode ProblemSeries::admit(Instant now, const ProblemsByNode& reported) {
+  if (now >= period_end_) {
+    exported_.clear();
+    period_end_ = now + kPeriod;
+  }
+  const std::string other = "(other)";
+  ProblemsByNode out;
+  for (const bool is_healthy : {false, true}) {
+    for (const auto& [name, problems] : reported) {
+      if (problems.empty() != is_healthy) continue;
+      const std::string& label = out.size() < local_api::kPageRows ? name : other;
+      ProblemCounts& counts = out[label];
+      for (const auto& [kind, count] : problems)
+        counts[admit_kind(label, kind) ? kind : ProblemKind{other, kind.severity, "node " + label}] += count;
+    }
+  }
+  return out;
+}
+
+bool ProblemSeries::admit_kind(const std::string& node, const ProblemKind& kind) {
+  std::set<ProblemKind>& kinds = exported_[node];
+  if (kinds.size() < kKindsMax) kinds.insert(kind);
+  return kinds.contains(kind);
+}
+
 std::string metrics_text(const doc::Status& status, const doc::Members& members,
                          const Counters& counters) {
   ByName<doc::Peer> peers;
@@ -200,7 +209,7 @@ std::string metrics_text(const doc::Status& status, const doc::Members& members,
   }
   MetricsText out("ginnel_");
   add_self(out, status, counters);
-  add_node_health(out, bounded(counters.health));
+  add_node_health(out, counters.health);
   add_hubs(out, status);
   add_uplinks(out, status);
   if (counters.certificate_expiry) add_master(out, status);

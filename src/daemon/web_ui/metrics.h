@@ -7,13 +7,38 @@
 #include <set>
 #include <string>
 
+#include "base/instant.h"
 #include "runtime/doc/cluster.h"
 #include "runtime/doc/status.h"
 
 namespace ginnel::web_ui {
 
-// By code and severity.
-using ProblemCounts = std::map<std::pair<std::string, std::string>, std::size_t>;
+struct ProblemKind {
+  std::string code;
+  std::string severity;
+  std::string subject;
+  friend auto operator<=>(const ProblemKind&, const ProblemKind&) = default;
+};
+using ProblemCounts = std::map<ProblemKind, std::size_t>;
+using ProblemsByNode = std::map<std::string, ProblemCounts>;
+
+// Members choose the codes and subjects of their problems, and Prometheus keeps every series that
+// it has ever scraped. This limits the series of one scrape, and those that a node adds over time.
+class ProblemSeries {
+ public:
+  // Per node and period. Further kinds keep only their severity, so they still raise an alert.
+  static constexpr std::size_t kKindsMax = 64;
+  static constexpr Nanoseconds kPeriod = std::chrono::hours(24);
+
+  // Gives series of their own to a page of nodes, the unhealthy ones first, and merges the others.
+  ProblemsByNode admit(Instant now, const ProblemsByNode& reported);
+
+ private:
+  bool admit_kind(const std::string& node, const ProblemKind& kind);
+
+  Instant period_end_;
+  std::map<std::string, std::set<ProblemKind>> exported_;  // in this period
+};
 
 // Values that are not in the `status` and `members` documents.
 struct Counters {
@@ -24,7 +49,7 @@ struct Counters {
   std::optional<Wall> certificate_expiry;
   // These get no series of their own, since each start of one would add more.
   std::set<std::string> ephemeral_ids{};
-  std::map<std::string, ProblemCounts> health{};  // on a hub, by node
+  ProblemsByNode health{};  // on a hub, by node
   std::uint64_t relayed_bytes = 0;
   Nanoseconds longest_turn{};
 };

@@ -51,8 +51,9 @@ TEST(Metrics, HealthSeriesAreBoundedAndPreferUnhealthyNodes) {
     Counters counters;
     for (int i = 0; i < nodes; ++i) {
       ProblemCounts& counts = counters.health["n" + std::to_string(i)];
-      if (i >= nodes - unhealthy) counts[{"E_" + std::to_string(i), "error"}] = 1;
+      if (i >= nodes - unhealthy) counts[{"E_" + std::to_string(i), "error", "Master"}] = 1;
     }
+    counters.health = ProblemSeries().admit({}, counters.health);
     return metrics_text({}, {}, counters);
   };
   const auto lines = [](const std::string& text) { return std::ranges::count(text, '\n'); };
@@ -60,6 +61,24 @@ TEST(Metrics, HealthSeriesAreBoundedAndPreferUnhealthyNodes) {
   EXPECT_EQ(lines(text_for(10'000, 10'000)), lines(text_for(1000, 1000)));
   EXPECT_THAT(text_for(10'000, 1), HasSubstr("ginnel_node_healthy{node=\"n9999\"} 0\n"));
   EXPECT_THAT(text_for(1000, 1000), HasSubstr("ginnel_node_healthy{node=\"(other)\"} 0\n"));
+}
+
+TEST(Metrics, ANodeThatKeepsInventingSubjectsAddsFewSeriesAndHidesNothing) {
+  ProblemSeries series;
+  std::set<ProblemKind> scraped;
+  Instant now;
+  for (int i = 0; i < 1000; ++i, now = now + 15s) {
+    const ProblemCounts real{{{"E_NO_ROUTER", "error", "router " + std::to_string(i / 100)}, 1}};
+    const ProblemCounts invented{{{"E_DISK", "error", std::to_string(i)}, 1}};
+    const ProblemsByNode out = series.admit(now, {{"mallory", invented}, {"victim", real}});
+    EXPECT_EQ(out.at("victim"), real);
+    ASSERT_EQ(out.at("mallory").size(), 1u);
+    EXPECT_EQ(out.at("mallory").begin()->first.severity, "error");
+    scraped.insert(out.at("mallory").begin()->first);
+  }
+  EXPECT_EQ(scraped.size(), ProblemSeries::kKindsMax + 1);
+  const ProblemsByNode later{{"mallory", {{{"E_DISK", "error", "node mallory"}, 1}}}};
+  EXPECT_EQ(series.admit(now + ProblemSeries::kPeriod, later), later);
 }
 
 TEST(Metrics, ShowsEachUsableUplink) {

@@ -1,17 +1,24 @@
 #include "node/health/health_reports.h"
 
+#include <functional>
+
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
 
 void HealthReports::set_problems(Problems problems) {
   std::ranges::stable_sort(problems, std::greater(), &wire::HealthProblem::is_error);
-  Problems out, repeated;
+  Problems out, other_subjects, repeated;
+  std::set<std::string> subjects;
   for (wire::HealthProblem& problem : problems) {
     problem.text.resize(std::min(problem.text.size(), wire::HealthProblem::kTextBytesMax));
-    const bool is_first = std::ranges::count(out, problem.code, &wire::HealthProblem::code) == 0;
-    (is_first ? out : repeated).push_back(std::move(problem));
+    problem.subject.resize(std::min(problem.subject.size(), wire::HealthProblem::kSubjectBytesMax));
+    std::ranges::replace_if(problem.subject, std::not_fn(wire::HealthProblem::is_subject_character), '?');
+    const bool is_new_code = std::ranges::count(out, problem.code, &wire::HealthProblem::code) == 0;
+    const bool is_new_subject = subjects.insert(problem.subject).second;
+    (is_new_code ? out : is_new_subject ? other_subjects : repeated).push_back(std::move(problem));
   }
+  out.insert(out.end(), other_subjects.begin(), other_subjects.end());
   out.insert(out.end(), repeated.begin(), repeated.end());
   out.resize(std::min(out.size(), wire::Health::kProblemsMax));
   problems_ = std::move(out);
@@ -82,7 +89,8 @@ void HealthReports::send_change(Session& session) {
   if (session.is_to_hub() && !session.is_to_online_hub()) return;
   const bool includes_problems = problems_ && session.id->is_hub();
   if (!includes_problems && blocked_routes_.empty() && !sent_.contains(*session.id)) return;
-  const wire::Health report{blocked_routes_, includes_problems ? *problems_ : Problems()};
+  wire::Health report{blocked_routes_, includes_problems ? *problems_ : Problems()};
+  if (!session.hello.negotiated().is_current()) wire::remove_subjects(report.problems);
   std::optional<wire::Health>& sent = sent_[*session.id];
   // Reports supersede each other, so they need not pile up for an unreachable peer.
   if (sent == report || SessionTable::control_outstanding(session) > wire::Health::kBytesMax)

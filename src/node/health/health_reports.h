@@ -14,7 +14,8 @@ class HealthReports : Component {
 
   // --- Application API. Call the setters periodically, since they also retry deferred reports.
 
-  // Truncates to the limits of wire::Health, keeping errors and distinct codes first.
+  // Truncates to the limits of wire::Health, keeping errors and distinct codes first, and then
+  // distinct subjects.
   void set_problems(Problems problems);
   void set_blocked_routes(std::set<Prefix> ranges);
   // The last report of this node or, on a hub, of any node. Null if there is none.

@@ -1,11 +1,12 @@
 // What does not work on a node, and what a hub knows about every node's state.
 //
 //   HEALTH             ranges u8;    each: address 16, length u8
-//                      problems u8;  each: is_error u8, code text8, text blob16
+//                      problems u8;  each: flags u8, code text8, text blob16, subject text8 if flagged
 //   SIGHTINGS_REQUEST  cursor: count u8 (0..1), id 17
 //   SIGHTINGS          the request's cursor, the next cursor
 //                      per node: id 17, flags u8, last_seen u64, version text8, problems if flagged
 #pragma once
+#include <algorithm>
 #include <set>
 #include <vector>
 
@@ -19,14 +20,27 @@ namespace ginnel::wire {
 struct HealthProblem {
   static constexpr std::size_t kCodeBytesMax = 32;
   static constexpr std::size_t kTextBytesMax = 512;
+  static constexpr std::size_t kSubjectBytesMax = 160;
 
   std::string code;  // of A-Z, 0-9 and '_'
   bool is_error = false;
   std::string text{};
+  std::string subject{};  // what is at fault; empty if it comes from or goes to 0.3
+
+  // Subjects become labels of metrics, where one invalid UTF-8 sequence would spoil a whole scrape.
+  static bool is_subject_character(char c) { return c >= ' ' && c <= '~'; }
+  std::size_t bytes() const {
+    return 1 + 1 + code.size() + 2 + text.size() + (subject.empty() ? 0 : 1 + subject.size());
+  }
 
   static void layout(auto& codec, auto& x) {
-    codec(x.is_error, x.code);
+    bool has_subject = !x.subject.empty();
+    codec.flags(x.is_error, has_subject);
+    codec(x.code);
     codec.blob16(x.text);
+    if (has_subject) codec(x.subject);
+    codec.require(has_subject != x.subject.empty() && x.subject.size() <= kSubjectBytesMax);
+    codec.require(std::ranges::all_of(x.subject, is_subject_character));
     codec.require(!x.code.empty() && x.code.size() <= kCodeBytesMax);
     codec.require(x.code.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == x.code.npos);
     codec.require(x.text.size() <= kTextBytesMax);
@@ -34,10 +48,15 @@ struct HealthProblem {
   friend bool operator==(const HealthProblem&, const HealthProblem&) = default;
 };
 
+// Compatibility with 0.3, which rejects a whole message if a problem has a subject.
+inline void remove_subjects(std::vector<HealthProblem>& problems) {
+  for (HealthProblem& problem : problems) problem.subject.clear();
+}
+
 struct Health {
   static constexpr ControlType kControlType = ControlType::kHealth;
   static constexpr std::size_t kProblemsMax = 8;
-  static constexpr std::size_t kBytesMax = std::size_t{6} << 10;
+  static constexpr std::size_t kBytesMax = std::size_t{7} << 10;
 
   std::set<Prefix> blocked_routes{};  // advertised, but not forwarded
   std::vector<HealthProblem> problems{};
@@ -70,8 +89,7 @@ struct NodeSighting {
   std::size_t bytes() const {
     std::size_t out = kIdBytes + 1 + 8 + 1 + software_version.size();
     if (!problems) return out;
-    for (const HealthProblem& problem : *problems)
-      out += 1 + 1 + problem.code.size() + 2 + problem.text.size();
+    for (const HealthProblem& problem : *problems) out += problem.bytes();
     return out + 1;
   }
 

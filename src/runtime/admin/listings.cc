@@ -114,8 +114,9 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
         std::max(seen.last_seen, records::to_seconds(Wall{} + info->last_seen->time_since_epoch()));
   const records::Tenure tenure = node.authority().tenure_of(membership.provenance());
   const RecordPtr departure = node.authority().current<records::Departure>(member.id);
+  const std::string& name = known ? known->name : member.name;
   doc::NodeRow out{.id = member.id.text(),
-                   .name = known ? known->name : member.name,
+                   .name = name,
                    .address = (known ? known->addresses.front() : membership.grant().ipv4).text(),
                    .state = member_state(member, tenure, is_online),
                    .role = member.id.is_hub() ? "hub" : "peer",
@@ -126,7 +127,7 @@ doc::NodeRow member_row(const node::Node& node, const records::Member& member) {
                    .version = seen.software_version,
                    .ephemeral = membership.terms().is_ephemeral,
                    .stopped = !is_online && (seen.has_stopped || departure),
-                   .health = is_online ? reported_health(sighting) : std::nullopt,
+                   .health = is_online ? reported_health(sighting, name) : std::nullopt,
                    .serial = membership.lease->version,
                    .revoked = date_or_empty(departure ? departure->time : 0)};
   const bool is_presence_known = info || sighting || !node.directory_client().is_partial() ||

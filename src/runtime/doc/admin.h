@@ -120,11 +120,31 @@ struct NodeRow {
                 or_null(revoked_by), flatten(tenure))
 };
 
+// One cause, and the nodes that report it.
+struct ProblemGroup {
+  struct Report {
+    std::string node;  // the first that has sent this text
+    std::string code;
+    std::string severity;
+    std::string text;
+    GINNEL_FIELDS(node, code, severity, text)
+  };
+
+  std::string subject;             // empty if each node has the same problem of its own
+  std::vector<Report> reports;     // at least one, errors first; a selection if there are many
+  std::vector<std::string> nodes;  // the first few
+  std::size_t count = 0;           // of all nodes
+  GINNEL_FIELDS(or_null(subject), reports, nodes, count)
+};
+
 struct Nodes {
   std::vector<NodeRow> nodes;
   std::optional<std::size_t> hidden{};  // in a listing, the rows that `hide` has removed
   std::optional<Omitted> omitted{};
-  GINNEL_FIELDS(nodes, omit_null(hidden), omit_null(omitted))
+  std::vector<ProblemGroup> problems{};  // of all matching nodes, including the omitted ones
+  std::size_t omitted_problems = 0;      // further groups
+  GINNEL_FIELDS(nodes, omit_null(hidden), omit_null(omitted), omit_empty(problems),
+                omit_empty(omitted_problems))
 };
 
 struct PeerRequest {

@@ -80,7 +80,8 @@ struct Problem {
   std::string text;
   std::string fix;
   std::string cause;
-  GINNEL_FIELDS(code, severity, text, fix, omit_empty(cause))
+  std::string subject{};  // what is at fault, such as "router gw (10.1.0.0/24)" or this node
+  GINNEL_FIELDS(code, severity, subject, text, fix, omit_empty(cause))
 };
 
 // What a hub knows about a Problem of another node.
@@ -88,7 +89,8 @@ struct ReportedProblem {
   std::string code;
   std::string severity;
   std::string text;
-  GINNEL_FIELDS(code, severity, text)
+  std::string subject{};
+  GINNEL_FIELDS(code, severity, subject, text)
 };
 
 struct Route {

@@ -6,6 +6,7 @@
 #include "node/hub_client/hub_diagnosis.h"
 #include "runtime/config/ports.h"
 #include "runtime/doc/command_hints.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel {
 namespace {
@@ -42,17 +43,28 @@ std::vector<Error> uplink_problems(const node::StatusSnapshot& status, const Dae
   return out;
 }
 
+// A hub that stays silent is at fault, as far as this node can tell. One that rejects it is not.
+doc::Problem hub_problem(const node::HubStatus& hub) {
+  const Error& error = *hub.diagnosis;
+  const std::string id = hub.id.is_nil() ? hub.endpoint : hub.id.text();
+  const std::string name = hub.name.empty() ? id : hub.name;
+  const std::string subject = name.empty() ? "" : node_subject(name, true);
+  switch (error.code) {
+    case Errc::kHubUnreachable: return health_warning(code_name(error.code), error, subject);
+    case Errc::kHubName:
+    case Errc::kHandshake: return health_error(code_name(error.code), error, subject);
+    default: return health_error(code_name(error.code), error);
+  }
+}
+
 std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
                                           const DaemonInfo& info) {
   std::vector<doc::Problem> out;
   for (const node::HubStatus& hub : status.hubs) {
-    if (!hub.diagnosis || is_premature(*hub.diagnosis, info)) continue;
-    const bool unreachable = hub.diagnosis->code == Errc::kHubUnreachable;
-    out.push_back({std::string(code_name(hub.diagnosis->code)), unreachable ? "warning" : "error",
-                   hub.diagnosis->text, doc::command_hint(*hub.diagnosis)});
+    if (hub.diagnosis && !is_premature(*hub.diagnosis, info)) out.push_back(hub_problem(hub));
   }
   const auto warn = [&](std::string_view code, const Error& problem) {
-    out.push_back({std::string(code), "warning", problem.text, doc::command_hint(problem)});
+    out.push_back(health_warning(code, problem));
   };
   if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
   if (auto problem = info.tun_error) {
@@ -69,16 +81,17 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
     if (problem.code != Errc::kRevoked || !is_rejected) warn(code_name(problem.code), problem);
   }
   for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
-  for (const Error& problem : info.missing_routers)
-    out.push_back({kNoRouterCode, "error", problem.text, doc::command_hint(problem)});
   for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
   if (info.names_error) warn("E_NAMES", *info.names_error);
-  for (const Error& problem : info.full_disks) warn("E_DISK", problem);
+  out.insert(out.end(), info.shared_problems.begin(), info.shared_problems.end());
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
     const std::string text =
         doc::with_command_hint(notice.text, notice.remedy, notice.remedy_arguments);
     out.push_back({notice.code, error ? "error" : "warning", text, hint_for(notice.code)});
+  }
+  for (doc::Problem& problem : out) {
+    if (problem.subject.empty()) problem.subject = node_subject(status.name, info.hub);
   }
   return out;
 }

@@ -15,6 +15,7 @@
 namespace ginnel {
 
 inline constexpr const char* kNoRouterCode = "E_NO_ROUTER";
+inline constexpr const char* kNoGatewayCode = "E_NO_GATEWAY";
 
 struct DaemonInfo {
   std::string version;
@@ -29,10 +30,10 @@ struct DaemonInfo {
   // Address ranges, short names and ports that are already in use on this host.
   std::vector<Error> conflicts;
   std::vector<Error> route_problems;  // includes WireGuard client problems
-  std::vector<Error> missing_routers;
   std::vector<Error> forwarding_problems;
-  std::map<Prefix, Error> broken_routes;  // also listed in forwarding_problems
-  std::vector<Error> full_disks;          // on other hubs
+  std::map<Prefix, Error> broken_routes;  // also listed in shared_problems
+  // Those whose subject may be something else than this node, so that others can report it too.
+  std::vector<doc::Problem> shared_problems;
   std::optional<Error> names_error;       // set if members' names do not resolve on this host
   std::size_t mtu = 0;
   bool hub = false;

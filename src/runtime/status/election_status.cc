@@ -8,6 +8,7 @@
 #include "runtime/doc/command_hints.h"
 #include "runtime/status/health.h"
 #include "runtime/status/peers.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel {
 
@@ -52,14 +53,14 @@ void add_election_status(const node::Node& node, doc::Status& status) {
                              .severity = "error",
                              .text = "no Master: " + outage->error.text,
                              .fix = doc::command_hint(outage->error),
-                             .cause = std::string(outage->cause)});
+                             .cause = std::string(outage->cause),
+ .subject = kMasterSubject});
   }
   const auto master = node.election_manager().master(io::now());
   if (!master) return;
   const bool lacks_witness = raft::provisional_leader(master->members).has_value();
   if (lacks_witness && is_used && node.is_hub()) {
-    const Error warning = make_no_witness_error();
-    status.health.push_back({"E_WITNESS", "warning", warning.text, doc::command_hint(warning)});
+    status.health.push_back(health_warning("E_WITNESS", make_no_witness_error(), kMasterSubject));
   }
   if (master->is_present)
     status.master = {node_ref(node, master->id), master->fence, lacks_witness};

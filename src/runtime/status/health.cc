@@ -1,10 +1,24 @@
 #include "runtime/status/health.h"
 
+#include "base/printable.h"
 #include "io/clock.h"
 #include "runtime/status/election_status.h"
 #include "runtime/status/kv_status.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel {
+namespace {
+
+// Compatibility with 0.3, which reports no subject. An outage reaches many such nodes at once, and
+// must not become an alert for each.
+std::string assumed_subject(const std::string& code, const std::string& reporter) {
+  if (code == kNoRouterCode) return "a router of nodes that run 0.3";
+  if (code == code_name(Errc::kHubUnreachable)) return "a hub of nodes that run 0.3";
+  if (code == code_name(Errc::kNoQuorum) || code == "E_WITNESS") return kMasterSubject;
+  return reporter;
+}
+
+}  // namespace
 
 void report_health(runtime::Engine& engine, const DaemonInfo& info) {
   node::Node& node = engine.node();
@@ -13,7 +27,7 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info) {
   add_kv_status(node, status);
   node::HealthReports::Problems problems;
   for (const doc::Problem& problem : status.health)
-    problems.push_back({problem.code, problem.severity == "error", problem.text});
+    problems.push_back({problem.code, problem.severity == "error", problem.text, problem.subject});
   node.health().set_problems(std::move(problems));
 }
 
@@ -24,11 +38,14 @@ std::vector<Id> peers_reporting(const node::Node& node, std::string_view code) {
 }
 
 std::optional<std::vector<doc::ReportedProblem>> reported_health(
-    const std::optional<wire::NodeSighting>& seen) {
+    const std::optional<wire::NodeSighting>& seen, const std::string& name) {
   if (!seen || !seen->problems) return std::nullopt;
   std::vector<doc::ReportedProblem> out;
   for (const wire::HealthProblem& problem : *seen->problems) {
-    out.push_back({problem.code, problem.is_error ? "error" : "warning", problem.text});
+    // With a line break, a member could add a line in the name of another.
+    out.push_back({problem.code, problem.is_error ? "error" : "warning", printable(problem.text), problem.subject});
+    if (problem.subject.empty())
+      out.back().subject = assumed_subject(problem.code, node_subject(name, seen->id.is_hub()));
   }
   return out;
 }

@@ -15,6 +15,6 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info);
 std::vector<Id> peers_reporting(const node::Node& node, std::string_view code);
 // A node's problems, or nullopt if it is offline or has not reported.
 std::optional<std::vector<doc::ReportedProblem>> reported_health(
-    const std::optional<wire::NodeSighting>& seen);
+    const std::optional<wire::NodeSighting>& seen, const std::string& name);
 
 }  // namespace ginnel

@@ -2,6 +2,7 @@
 
 #include "node/kv/kv_service.h"
 #include "runtime/doc/command_hints.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel {
 namespace {
@@ -37,8 +38,7 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
       store.hub ? store.hub != node.self().id && node.authority().is_hub(*store.hub)
                 : !node.is_hub();
   if (!is_used || is_on_other_hub) return;
-  status.health.push_back(
-      {std::string(code_name(problem->code)), "error", problem->text, doc::command_hint(*problem)});
+  status.health.push_back(health_error(code_name(problem->code), *problem, kStoreSubject));
 }
 
 }  // namespace ginnel

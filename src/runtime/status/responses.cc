@@ -10,6 +10,8 @@
 #include "runtime/status/kv_status.h"
 #include "runtime/status/level_status.h"
 #include "runtime/status/status_tag.h"
+#include "runtime/status/subjects.h"
+#include "proto/records/wg_client.h"
 
 namespace ginnel {
 
@@ -17,7 +19,7 @@ namespace {
 
 // Shorter than the validity that remains when a renewal is due, so healthy nodes never qualify.
 constexpr std::chrono::days kExpiryWarningPeriod{14};
-constexpr std::size_t kExpiringNamesMax = 5;
+constexpr std::size_t kListedNamesMax = 5;
 // A new node normally receives its records well within this time.
 constexpr Nanoseconds kFirstSyncGrace = 5s;
 
@@ -37,24 +39,20 @@ std::vector<std::string> find_expiring_members(const node::Node& node) {
 }
 
 void add_expiry_warnings(const node::Node& node, const std::vector<std::string>& names,
-                         std::vector<node::Notice>& out) {
-  const auto warn = [&](std::string text) {
-    out.push_back({node::Notice::Level::kWarning, "E_EXPIRES_SOON", std::move(text)});
+                         std::vector<doc::Problem>& out) {
+  const auto warn = [&](std::string text, std::string subject) {
+    const Error error{Errc::kCertificate, std::move(text), "ginnel help E_EXPIRES_SOON"};
+    out.push_back(health_warning("E_EXPIRES_SOON", error, std::move(subject)));
   };
   const Wall expiry = node.self().not_after;
   if (!node.self().is_ephemeral && expiry > io::wall() &&
       expiry <= io::wall() + kExpiryWarningPeriod)
-    warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry));
+    warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry), "");
   if (names.empty()) return;
-  std::string text =
-      "certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: ";
-  text += join_text(std::span(names).first(std::min(names.size(), kExpiringNamesMax)), ", ");
-  if (names.size() > kExpiringNamesMax)
-    text += " and " + std::to_string(names.size() - kExpiringNamesMax) + " more";
-  warn(std::move(text));
+  warn("certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: " + join_first(names, kListedNamesMax), "certificates");
 }
 
-std::optional<node::Notice> level_reminder(const node::Node& node, const std::vector<Id>& members) {
+std::optional<Error> level_reminder(const node::Node& node, const std::vector<Id>& members) {
   // A new hub has yet to receive the level, and `members` can predate a raise.
   if (node.replication().is_new() || node.authority().signed_level() == records::kNewestLevel)
     return std::nullopt;
@@ -62,10 +60,10 @@ std::optional<node::Notice> level_reminder(const node::Node& node, const std::ve
     return readiness_of(node, id) == LevelReadiness::kReady;
   };
   if (members.empty() || !std::ranges::all_of(members, is_ready)) return std::nullopt;
-  return node::Notice{node::Notice::Level::kWarning, "E_LEVEL",
+  return Error{Errc::kVersion,
                       "every node is ready for network level " +
                           std::to_string(records::kNewestLevel) +
-                          "; an admin can finish the upgrade with `ginnel level --raise`"};
+                          "; an admin can finish the upgrade with `ginnel level --raise`", "ginnel help E_LEVEL"};
 }
 
 // Replicas may share a bound token, so a suffix is a problem only if the policy uses the name.
@@ -93,25 +91,28 @@ std::optional<Error> end_date_problem(const node::Node& node) {
 }
 
 // Those of the other hubs.
-std::vector<Error> full_disk_problems(const node::Node& node) {
-  std::vector<Error> out;
+std::vector<doc::Problem> full_disk_problems(const node::Node& node) {
+  std::vector<doc::Problem> out;
   for (const node::HubStatus& hub : node.status().hubs()) {
     const auto member = hub.id == node.self().id ? std::nullopt : node.cluster().member(hub.id);
     if (!member || member->state != MemberState::kAlive ||
         !StatusTag::disk_full().is_set_on(*member))
       continue;
-    out.push_back(
-        {Errc::kFile,
+    const Error error{Errc::kFile,
          "hub " + member->name + " cannot write to its disk, so it cannot enroll nodes or vote",
-         "free up space on that hub; run `ginnel doctor` there to see which disk is full"});
+         "free up space on that hub; run `ginnel doctor` there to see which disk is full"};
+    out.push_back(health_warning("E_DISK", error, node_subject(member->name, true)));
   }
   return out;
 }
 
 // No command can prevent these, because they result from concurrent changes or from a theft.
 void add_authority_problems(const node::Node& node, const RegistryChecks& registry,
-                            std::vector<Error>& out) {
+                            std::vector<doc::Problem>& out) {
   if (!node.has_history()) return;
+  const auto warn = [&](std::string subject, const Error& error) {
+    out.push_back(health_warning(code_name(error.code), error, std::move(subject)));
+  };
   const records::Authority& authority = node.authority();
   for (const auto& [key, admin] : authority.admins()) {
     if (admin.removal) continue;
@@ -121,17 +122,64 @@ void add_authority_problems(const node::Node& node, const RegistryChecks& regist
                                        authority.tenure_of(holder->membership.provenance()).end != 0
                                  : authority.is_revoked(appointed.holder);
     if (outlasts)
-      out.push_back({Errc::kConflict,
+      warn("admin key " + appointed.name, {Errc::kConflict,
                      "the admin key " + appointed.name + " outlasts the access of its node",
                      "ginnel admin remove " + appointed.name});
   }
   for (const records::Hash& invitation : registry.overused_invitations()) {
     const std::string id = records::short_id(invitation);
-    out.push_back({Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
+    warn("token " + id, {Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
                    "find them with `ginnel audit`; revoke the excess, or keep all with `ginnel "
                    "invite --cancel " +
                        id + "`"});
   }
+}
+
+std::map<Id, std::size_t> find_orphaned_clients(const node::Node& node) {
+  std::map<Id, std::size_t> out;
+  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
+    if (client.is_orphaned && !client.is_revoked && io::wall() < records::end_of(client.tenure))
+      ++out[client.gateway];
+  }
+  return out;
+}
+
+doc::Problem orphaned_clients_problem(const node::Node& node, const Id& gateway, std::size_t count) {
+  const auto revocation = node.authority().current<records::Revocation>(gateway);
+  const auto member = node.registry().find(gateway);
+  std::string name = revocation ? revocation->as<records::Revocation>().name : "";
+  if (name.empty()) name = member ? member->name : gateway.text();
+  return health_error(
+      kNoGatewayCode,
+      {Errc::kUnreachable,
+       "the gateway " + name + " is no longer a member, and has left " + std::to_string(count) +
+           (count == 1 ? " WireGuard client" : " WireGuard clients") + " behind",
+       "list them with `ginnel nodes --state orphaned`, and export them again or revoke them"},
+      node_subject(name, gateway.is_hub()));
+}
+
+// Covers the outages that only peers have noticed. Any member can send such a report, so it is only
+// a warning, and the hub does not adopt the subject that the member has chosen.
+void add_reported_outages(const node::Node& node, std::vector<doc::Problem>& health) {
+  const auto is_news = [&](const wire::HealthProblem& reported) {
+    return reported.code == kNoRouterCode &&
+           std::ranges::none_of(health, [&](const doc::Problem& own) {
+             // Compatibility with 0.3, which reports no subject.
+             return own.code == kNoRouterCode &&
+                    (own.subject == reported.subject || reported.subject.empty());
+           });
+  };
+  std::set<std::string> names;
+  for (const Id& peer : peers_reporting(node, kNoRouterCode)) {
+    const node::Peer* known = node.directory().find(peer);
+    if (known && std::ranges::any_of(*node.health().problems_of(peer), is_news))
+      names.insert(known->record.name);
+  }
+  if (names.empty()) return;
+  const Error error{Errc::kUnreachable,
+                    "a route has no router on " + join_first(names, kListedNamesMax),
+                    "ginnel nodes --search E_NO_ROUTER"};
+  health.push_back(health_warning(kNoRouterCode, error, "the routes of peers"));
 }
 
 }  // namespace
@@ -150,6 +198,7 @@ void RegistryChecks::update(const node::Node& node, Nanoseconds delay) {
   checked_at_ = now;
   expiring_members_ = find_expiring_members(node);
   overused_invitations_ = node.registry().overused_invitations(now);
+  if (node.is_hub()) orphaned_clients_ = find_orphaned_clients(node);
   members_to_upgrade_.clear();
   if (!node.is_hub() || node.authority().signed_level() == records::kNewestLevel) return;
   for (const records::Member& member : members_with_access(node))
@@ -176,12 +225,14 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
     out.warnings.push_back(*closed);
   if (const auto ignored = records.ignored_records()) out.warnings.push_back(*ignored);
   if (const auto reminder = level_reminder(engine.node(), registry.members_to_upgrade()))
-    out.warnings.push_back(*reminder);
-  add_expiry_warnings(engine.node(), registry.expiring_members(), out.warnings);
+    out.shared_problems.push_back(health_warning("E_LEVEL", *reminder, "the network level"));
+  add_expiry_warnings(engine.node(), registry.expiring_members(), out.shared_problems);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
-  add_authority_problems(engine.node(), registry, out.conflicts);
-  out.full_disks = full_disk_problems(engine.node());
+  add_authority_problems(engine.node(), registry, out.shared_problems);
+  for (const auto& [gateway, count] : registry.orphaned_clients())
+    out.shared_problems.push_back(orphaned_clients_problem(engine.node(), gateway, count));
+  std::ranges::move(full_disk_problems(engine.node()), std::back_inserter(out.shared_problems));
   out.lacks_public_address = config::is_missing_public_address(engine.config());
   out.rates = &rates;
   out.hub = engine.config().hub.has_value();
@@ -206,14 +257,8 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   const auto [confirmed, problem] = node.hub().reachability();
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem)
-    out.health.push_back({"E_HUB_PUBLIC", "warning", problem->text, doc::command_hint(*problem)});
-  // Any member can send such a report, so it is not an error of the hub.
-  if (const auto peers = peers_reporting(node, kNoRouterCode); !peers.empty()) {
-    out.health.push_back({kNoRouterCode, "warning",
-                          "a route has no router on " + std::to_string(peers.size()) +
-                              (peers.size() == 1 ? " peer" : " peers"),
-                          "ginnel nodes --search E_NO_ROUTER"});
-  }
+    out.health.push_back(health_warning("E_HUB_PUBLIC", *problem, node_subject(out.self.name, info.hub)));
+  add_reported_outages(node, out.health);
   add_election_status(node, out);
   add_kv_status(node, out);
   return out;
@@ -229,7 +274,7 @@ doc::Peers peers_response(const node::Node& node, const TrafficRates& rates,
 doc::Hubs hubs_response(const node::Node& node) {
   doc::Hubs out;
   out.hubs = hub_rows(node.status().hubs());
-  for (const Error& full : full_disk_problems(node)) out.full_disks.push_back(full.text);
+  for (const doc::Problem& full : full_disk_problems(node)) out.full_disks.push_back(full.text);
   add_hub_roles(node, out);
   return out;
 }

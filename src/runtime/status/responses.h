@@ -17,6 +17,8 @@ class RegistryChecks {
   void update(const node::Node& node, Nanoseconds delay = 0s);
   const std::vector<std::string>& expiring_members() const { return expiring_members_; }
   const std::set<records::Hash>& overused_invitations() const { return overused_invitations_; }
+  // On a hub, the number of WireGuard clients that each former gateway has left behind.
+  const std::map<Id, std::size_t>& orphaned_clients() const { return orphaned_clients_; }
   // On a hub below the newest level, the members that must be ready for it. Otherwise empty.
   const std::vector<Id>& members_to_upgrade() const { return members_to_upgrade_; }
 
@@ -25,6 +27,7 @@ class RegistryChecks {
   records::SetDigest digest_{};
   std::vector<std::string> expiring_members_;
   std::set<records::Hash> overused_invitations_;
+  std::map<Id, std::size_t> orphaned_clients_;
   std::vector<Id> members_to_upgrade_;
 };
 
