@@ -117,15 +117,16 @@ export function buildNetwork(state, filter) {
   const all = buildMachines([self, ...peers], state);
   const unhealthy = all.filter(({ key, health }) => key !== self.key && health?.length);
   const unhealthyCount = unhealthy.length + (state.nodes?.omitted?.unhealthy ?? 0);
+  const problems = { groups: state.nodes?.problems ?? [], omitted: state.nodes?.omitted_problems ?? 0 };
   const page = state.table && buildPage(self, peers, state);
   const machines = page?.machines ?? all.filter((machine) => matches(machine.name, ...machine.addresses,
     machine.state, machine.path?.kind, ...machine.tags, ...machine.routes, machine.version,
-    ...machine.memberTags, machine.owner, ...(machine.health ?? []).map(({ code }) => `${code} unhealthy`)));
+    ...machine.memberTags, machine.owner, ...(machine.health ?? []).map(({ code, subject }) => `${code} ${subject} unhealthy`)));
   const matching = new Set(machines.map(({ key }) => key));
   const isShown = (peer) => peer.state !== "down" && (!terms.length || matching.has(peer.key));
   const detailed = page?.peers ?? peers;
   const nodes = [self, ...(terms.length ? detailed : peers).filter((peer) => peer.role === "hub" || isShown(peer))];
   const links = buildLinks(self, nodes, map?.links ?? []);
   const histories = Object.values(state.rates?.peers ?? {});
-  return { status, self, peers, detailed, unhealthy, unhealthyCount, machines, page, nodes, links, histories, matches };
+  return { status, self, peers, detailed, problems, unhealthyCount, machines, page, nodes, links, histories, matches };
 }

@@ -2,8 +2,9 @@
 import { byId, h, patch } from "./dom.js";
 import { chart, stat, ratePair } from "./components.js";
 import { pluralize, duration } from "./format.js";
+import { findCauses } from "./problems.js";
 
-const REMOTE_PROBLEMS_MAX = 5; // the node table has the rest
+const REMOTE_CAUSES_MAX = 5; // the node table has the rest
 
 // [class, text] for each part of "14 peers reachable, 2 relayed, 1 offline". Machines are often
 // switched off, so red is reserved for problems that the health section explains.
@@ -32,9 +33,10 @@ function traffic(peers, histories, omitted) {
     h("p", { class: "axis" }, h("span", {}, "5 min ago"), h("span", {}, "now")));
 }
 
-function stats({ self, hubs, master }, problems) {
+function stats({ self, hubs, master }, ownCount, remoteCount) {
+  const [title, problems] = self.role === "hub" ? ["Network health", ownCount + remoteCount] : ["Health of this node", ownCount];
   return h("dl", { class: "stats" },
-    stat(self.role === "hub" ? "Network health" : "Health of this node", problems ? pluralize(problems, "problem") : "no problems"),
+    stat(title, problems ? pluralize(problems, "problem") : "no problems"),
     stat("Hubs", `${hubs.filter((hub) => hub.state === "online").length} of ${hubs.length}`),
     stat("Master", master?.name ?? "none"),
     stat("Address", self.addresses[0]),
@@ -42,22 +44,32 @@ function stats({ self, hubs, master }, problems) {
     stat("Version", self.version));
 }
 
-const problem = ({ severity, code, text, fix }) =>
-  h("div", { class: `note ${severity}` }, h("p", {}, text, " ", h("code", {}, code)),
-    fix && h("p", { class: "fix" }, fix));
+function reporters({ nodes, count }) {
+  return nodes.join(", ") + (count > nodes.length ? ` and ${count - nodes.length} more` : "");
+}
 
-export function renderOverview({ status, self, peers, unhealthy, unhealthyCount, histories }) {
-  const remote = unhealthy.flatMap(({ name, health }) => health.map((entry) => ({ ...entry, text: `${name}: ${entry.text}` })))
-    .sort((a, b) => (b.severity === "error") - (a.severity === "error"));
+function note(cause) {
+  const { subject, reports, count, isOwn } = cause;
+  const severity = reports.some((report) => report.severity === "error") ? "error" : "warning";
+  return h("div", { class: `note ${severity}` },
+    subject && h("p", {}, h("b", {}, subject)),
+    reports.flatMap(({ node, code, text, fix }) => [
+      h("p", {}, node && `${node}: `, text, " ", h("code", {}, code)),
+      fix && h("p", { class: "fix" }, fix)]),
+    (count > 1 || (subject && !isOwn)) && h("p", { class: "muted" }, `Reported by ${reporters(cause)}`));
+}
+
+export function renderOverview({ status, self, peers, problems, unhealthyCount, histories }) {
+  const { own, remote } = findCauses(status, problems.groups);
+  const remoteCount = remote.length + problems.omitted;
+  const more = remoteCount - Math.min(remote.length, REMOTE_CAUSES_MAX);
   const parts = headlineParts(peers, status);
   if (unhealthyCount) parts.push(["slow", `${unhealthyCount} unhealthy`]);
-  const problems = remote.length + unhealthyCount - unhealthy.length; // at least one per node that is not listed
-  const more = problems - Math.min(remote.length, REMOTE_PROBLEMS_MAX);
   const headline = parts.map(([color, text], i) => [i > 0 && ", ", h("span", { class: color }, text)]);
   document.title = `${self.name}: ${parts.map(([, text]) => text).join(", ")} · Ginnel`;
   patch(byId("node-name"), h("b", {}, self.name), ` in ${status.network}`);
-  patch(byId("overview"), h("div", {}, h("h1", {}, headline), stats(status, status.health.length + problems)),
+  patch(byId("overview"), h("div", {}, h("h1", {}, headline), stats(status, own.length, remoteCount)),
     traffic(peers, histories, status.omitted));
-  patch(byId("health"), [...status.health, ...remote.slice(0, REMOTE_PROBLEMS_MAX)].map(problem),
+  patch(byId("health"), [...own, ...remote.slice(0, REMOTE_CAUSES_MAX)].map(note),
     more > 0 && h("p", { class: "muted" }, `${more} more; search for “unhealthy” to list the nodes`));
 }
