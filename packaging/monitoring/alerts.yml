@@ -1,5 +1,5 @@
-# Prometheus alerting rules. Each alert reflects one node's view, so several nodes may report the same
-# failure; group them by `alertname` in Alertmanager. See docs/reference/metrics.md.
+# Prometheus alerting rules. Health problems are grouped by their subject, so that one cause raises one
+# alert, however many nodes notice it. Give each network its own job. See docs/reference/metrics.md.
 groups:
   - name: ginnel
     rules:
@@ -10,20 +10,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "Run `ginnel status` on that host. If the node is running, check http.listen and http.public_metrics."
+      - record: subject:ginnel_hub_down:count
+        expr: label_replace(count by (job, hub) (ginnel_hub_up == 0), "subject", "hub $1", "hub", "(.*)")
       - alert: GinnelHubDown
-        expr: ginnel_hub_up == 0
+        expr: subject:ginnel_hub_down:count unless on (job, subject) ginnel_health_problems{severity="error"}
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach hub {{ $labels.hub }}"
-          description: "Run `ginnel why {{ $labels.hub }}` on that node to list the connection attempts."
+          summary: "Hub {{ $labels.hub }} is unreachable from {{ $value }} node(s)"
+          description: >-
+            Run `ginnel why {{ $labels.hub }}` on one of these nodes to list the connection attempts:
+            {{ range printf "topk(5, ginnel_hub_up{job=%q,hub=%q} == 0)" $labels.job $labels.hub | query }}{{ .Labels.instance }} {{ end }}
       - alert: GinnelNoHub
-        expr: max without (hub) (ginnel_hub_up) == 0
+        expr: count by (job) (max without (hub) (ginnel_hub_up) == 0)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach any hub"
-          description: "Only its existing direct paths work. Run `ginnel doctor` on that node."
+          summary: "{{ $value }} node(s) cannot reach any hub"
+          description: >-
+            Only their existing direct paths work. Run `ginnel doctor` on one of them:
+            {{ range printf "topk(5, max without (hub) (ginnel_hub_up{job=%q}) == 0)" $labels.job | query }}{{ .Labels.instance }} {{ end }}
       - alert: GinnelPathLossy
         expr: ginnel_peer_loss_ratio > 0.05
         for: 10m
@@ -56,32 +62,46 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Automatic renewal has not succeeded. Run `ginnel doctor` on that node and on the hubs."
+      # Each of the following alerts yields to the more severe or more direct ones about its subject.
+      # Scraped nodes of release 0.3 export no subject, and share one alert.
       - alert: GinnelUnhealthy
-        expr: ginnel_health_problems{severity="error"} > 0
+        expr: count by (job, subject) (ginnel_health_problems{severity="error"})
         for: 1m
         labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} reports {{ $labels.code }}"
-          description: "Run `ginnel status` on that node for a suggested fix."
-      - alert: GinnelDegraded
-        expr: ginnel_health_problems{severity="warning"} > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} reports {{ $labels.code }}"
-          description: "Run `ginnel status` on that node for a suggested fix."
-      # Hubs export every node's problems, so these cover the nodes that are not scraped.
+        annotations: &scraped
+          summary: 'Problem with {{ or $labels.subject "a node that runs 0.3" }}'
+          description: >-
+            Run `ginnel status` on one of these nodes for a suggested fix:
+            {{ range printf "topk(5, ginnel_health_problems{job=%q,subject=%q})" $labels.job $labels.subject | query }}{{ .Labels.instance }} ({{ .Labels.code }}) {{ end }}
+      # Hubs export every node's problems, so this covers the nodes that are not scraped. Any member can
+      # report any subject, so the alert is separate, and never replaces the previous one.
       - alert: GinnelNodeUnhealthy
-        expr: ginnel_node_problems{severity="error"} > 0
+        expr: >-
+          count by (job, subject) (ginnel_node_problems{severity="error"})
+          unless on (job, subject) ginnel_health_problems{severity="error"}
         for: 1m
         labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.node }} reports {{ $labels.code }}"
-          description: "Run `ginnel nodes` on a hub for details, and `ginnel status` on that node for a suggested fix."
-      - alert: GinnelNodeDegraded
-        expr: ginnel_node_problems{severity="warning"} > 0
+        annotations: &reported
+          summary: 'Reported problem with {{ or $labels.subject "a node of a hub that runs 0.3" }}'
+          description: >-
+            Run `ginnel nodes` on a hub for details, and `ginnel status` on one of these nodes for a suggested fix:
+            {{ range printf "topk(5, count by (node, code) (ginnel_node_problems{job=%q,subject=%q}))" $labels.job $labels.subject | query }}{{ .Labels.node }} ({{ .Labels.code }}) {{ end }}
+      # As a warning, E_NO_ROUTER is a hub's summary of the reports that raise GinnelNodeUnhealthy.
+      - alert: GinnelDegraded
+        expr: >-
+          count by (job, subject) (ginnel_health_problems{severity="warning",code!="E_NO_ROUTER"})
+          unless on (job, subject) ginnel_health_problems{severity="error"}
+          unless on (job, subject) ginnel_node_problems{severity="error"}
+          unless on (job, subject) subject:ginnel_hub_down:count
         for: 10m
         labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.node }} reports {{ $labels.code }}"
-          description: "Run `ginnel nodes` on a hub for details, and `ginnel status` on that node for a suggested fix."
+        annotations: *scraped
+      - alert: GinnelNodeDegraded
+        expr: >-
+          count by (job, subject) (ginnel_node_problems{severity="warning"})
+          unless on (job, subject) ginnel_health_problems
+          unless on (job, subject) ginnel_node_problems{severity="error"}
+          unless on (job, subject) subject:ginnel_hub_down:count
+        for: 10m
+        labels: {severity: warning}
+        annotations: *reported

@@ -30,7 +30,8 @@ std::string render_problem_group(const doc::ProblemGroup& group, const Style& st
     return render_health({{.severity = worst.severity, .text = text}}, style);
   };
   if (group.subject.empty()) return heading(nodes + ": " + worst.text + " [" + worst.code + "]");
-  std::string out = heading(nodes + (group.count == 1 ? " reports" : " report") + " a problem with " + group.subject);
+  std::string out = heading(nodes + (group.count == 1 ? " reports" : " report") +
+                            " a problem with " + group.subject);
   for (const auto& [node, code, severity, text] : group.reports)
     out += "    " + node + ": " + text + " [" + code + "]\n";
   return out;
@@ -84,7 +85,8 @@ std::string render_nodes(const doc::Nodes& list, const Style& style) {
                or_dash(render_tags(node.tags))});
   }
   add_tenure_columns(table, list.nodes);
-  return table.text() + page_footer(list.nodes.size(), list.omitted) + render_problem_groups(list, style);
+  return table.text() + page_footer(list.nodes.size(), list.omitted) +
+         render_problem_groups(list, style);
 }
 
 std::string render_invites(const doc::Invites& list) {

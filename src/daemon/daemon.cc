@@ -22,9 +22,9 @@
 #include "runtime/doc/command_hints.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/status/health.h"
-#include "runtime/status/subjects.h"
 #include "runtime/status/peers.h"
 #include "runtime/status/responses.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -687,7 +687,8 @@ void Daemon::add_route_problems(DaemonInfo& info) const {
   for (const auto& [range, error] : info.broken_routes)
     out.push_back(health_warning("E_FORWARDING", error, route_coverage_.subject_for(range)));
   if (const auto error = routes_->missing_exit())
-    out.push_back(health_warning(code_name(error->code), *error, route_coverage_.subject_for(kAllIpv4)));
+    out.push_back(
+        health_warning(code_name(error->code), *error, route_coverage_.subject_for(kAllIpv4)));
 }
 
 // An office's resolver is not at fault if the route to it has failed.

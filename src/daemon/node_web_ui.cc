@@ -11,8 +11,8 @@
 #include "runtime/admin/calls.h"
 #include "runtime/doc/cluster.h"
 #include "runtime/status/health.h"
-#include "runtime/status/subjects.h"
 #include "runtime/status/peers.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -42,7 +42,8 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
       // Ephemeral nodes come and go, so their names must not become labels.
       const bool is_transient =
           record.is_ephemeral && problem.subject == node_subject(record.name, false);
-      ++counts[{problem.code, problem.severity, is_transient ? "ephemeral nodes" : problem.subject}];
+      ++counts[{problem.code, problem.severity,
+                is_transient ? "ephemeral nodes" : problem.subject}];
     }
   };
   add(node.self());

@@ -224,10 +224,10 @@ std::vector<ResolverProblem> OverlayDns::split_problems() const {
   for (const auto& [domain, resolvers] : engine_.node().dns().split) {
     if (!missed_until_.contains(domain) || std::ranges::any_of(resolvers, is_usable)) continue;
     const Error error{Errc::kUnreachable,
-                   "names in " + domain +
-                       " do not resolve: no active route leads to its resolver " +
-                       resolvers.front().address.text(),
-                   "see `ginnel route ls`, and accept a route if there is none"};
+                      "names in " + domain +
+                          " do not resolve: no active route leads to its resolver " +
+                          resolvers.front().address.text(),
+                      "see `ginnel route ls`, and accept a route if there is none"};
     out.push_back({error, resolvers.front().address});
   }
   return out;

@@ -5,9 +5,9 @@
 #include "base/join_text.h"
 #include "daemon/route_manager.h"
 #include "runtime/admin/calls.h"
-#include "runtime/status/subjects.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
+#include "runtime/status/subjects.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -148,7 +148,8 @@ void add_failed_routers(const node::Node& node, const std::set<Id>& routers, con
   if (names.size() == 1) {
     text += "the router " + list + (is_any_online ? " does not forward" : " is offline");
   } else {
-    text += "the routers " + list + (is_any_online ? " are offline or do not forward" : " are offline");
+    text +=
+        "the routers " + list + (is_any_online ? " are offline or do not forward" : " are offline");
   }
   // A hub that is down is reported anyway, and the loss of its routes is part of that problem.
   const bool is_lost_hub = routers.size() == 1 && routers.begin()->is_hub() && !is_any_online;
@@ -167,10 +168,11 @@ void add_lost_gateways(const node::Node& node, Outages& out) {
     const PeerInfo gateway = lookup_peer(node, id);
     if (!is_router_down(node, gateway)) continue;
     const std::string name = admin::name_of(node, id);
-    const Error error{Errc::kUnreachable,
-                      "the gateway " + name + " is offline, which cuts off its WireGuard clients: " +
-                          join_first(names, kListedMax),
-                      "start it again, or export the clients with another gateway"};
+    const Error error{
+        Errc::kUnreachable,
+        "the gateway " + name +
+            " is offline, which cuts off its WireGuard clients: " + join_first(names, kListedMax),
+        "start it again, or export the clients with another gateway"};
     const auto router = out.sole_routers.find(id);
     const std::string subject =
         router != out.sole_routers.end() ? router->second : node_subject(name, id.is_hub());
@@ -207,8 +209,9 @@ std::vector<doc::Problem> find_stale_rules(const runtime::Engine& engine) {
       if (other.range == rule.range && other != rule && !revoked.empty())
         routers += " --via " + other.via;
     }
-    const Error error{Errc::kUnreachable, "this node accepts " + range + ", but " + cause,
-         "ginnel route accept " + range + " --via " + routers + ", or ginnel route rm " + range};
+    const Error error{
+        Errc::kUnreachable, "this node accepts " + range + ", but " + cause,
+        "ginnel route accept " + range + " --via " + routers + ", or ginnel route rm " + range};
     out.push_back(health_warning(code_name(error.code), error));
   }
   return out;
@@ -245,10 +248,11 @@ void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
   }
   if (expects_exit && !has_exit) {
     found.add({Errc::kUnreachable,
-                     "routes.kill_switch is set, but no exit node is selected, so internet "
-                     "traffic leaves directly",
-                     "assign an exit node in the policy, accept one with `ginnel route accept "
-                     "0.0.0.0/0`, or turn routes.kill_switch off"}, {}, "");
+               "routes.kill_switch is set, but no exit node is selected, so internet "
+               "traffic leaves directly",
+               "assign an exit node in the policy, accept one with `ginnel route accept "
+               "0.0.0.0/0`, or turn routes.kill_switch off"},
+              {}, "");
   }
   replace_and_log(outages_, std::move(found.problems));
   subjects_ = std::move(found.subjects);

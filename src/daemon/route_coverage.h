@@ -1,5 +1,5 @@
-// Finds traffic that the operator expects in the tunnel, but that no router or gateway carries. Event loop
-// thread only.
+// Finds traffic that the operator expects in the tunnel, but that no router or gateway carries.
+// Event loop thread only.
 #pragma once
 #include "runtime/doc/status.h"
 #include "runtime/engine/engine.h"

@@ -124,7 +124,8 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
   auto rows = kv::Store(*storage, address.generation).dump_all();
   const bool is_missing = !rows && rows.error().status == kv::Status::kMissing;
   if (std::error_code ignored;
-      is_missing && std::filesystem::exists(state.directory() / empty_store_marker(address), ignored))
+      is_missing &&
+      std::filesystem::exists(state.directory() / empty_store_marker(address), ignored))
     return json();
   if (!rows) return Fail(kv::to_error(rows.error()));
   return json(crypto::to_base64(kv::encode(kv::Response{.entries = *std::move(rows)})));

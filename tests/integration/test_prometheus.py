@@ -68,7 +68,7 @@ def check_dashboard(directory):
 
 
 def firing():
-    return {(alert["alertname"], alert["instance"], alert.get("hub"))
+    return {(alert["alertname"], alert.get("subject", alert.get("instance")))
             for alert in query('ALERTS{alertstate="firing"}')}
 
 
@@ -80,13 +80,13 @@ def check_alerts(nodes):
             f"{hub} is killed: {text} after {time.monotonic() - started:.0f} s"
 
     assert wait_until(lambda: not query("ALERTS")), f"a healthy network has alerts: {query('ALERTS')}"
-    hub_down = {("GinnelHubDown", name, "hub-a") for name in nodes if name != "hub-a"}
-    kill_and_expect("hub-a", hub_down, "GinnelHubDown fires for each other node")
-    assert wait_until(lambda: firing() == hub_down | {("GinnelNodeDown", "hub-a", None)}), \
+    hub_down = {("GinnelHubDown", "hub hub-a")}
+    kill_and_expect("hub-a", hub_down, "GinnelHubDown fires")
+    assert wait_until(lambda: firing() == hub_down | {("GinnelNodeDown", "hub-a")}), \
         "the only other alert is GinnelNodeDown for the hub"
     nodes["alice"].call("lock", "--no-wait", "job", "--", "true")
-    kill_and_expect("hub-b", {("GinnelUnhealthy", "hub-c", None)}, "the missing Master is reported")
-    kill_and_expect("hub-c", {("GinnelNoHub", "alice", None)}, "GinnelNoHub fires")
+    kill_and_expect("hub-b", {("GinnelUnhealthy", "the Master")}, "the missing Master is reported")
+    kill_and_expect("hub-c", {("GinnelNoHub", None)}, "GinnelNoHub fires")
     for name in ("hub-a", "hub-b", "hub-c"):
         nodes[name].up()
     assert wait_until(lambda: not firing(), TIMEOUT), "all alerts resolve when the hubs return"

@@ -18,7 +18,8 @@ std::string node_search_text(const doc::NodeRow& row) {
                     " " + row.version + " " + row.tenure.owner;
   for (const auto& [key, value] : row.tags) out += " " + key + "=" + value;
   if (!is_unhealthy(row)) return out;
-  for (const doc::ReportedProblem& problem : *row.health) out += " " + problem.code + " " + problem.subject;
+  for (const doc::ReportedProblem& problem : *row.health)
+    out += " " + problem.code + " " + problem.subject;
   return out + " unhealthy";
 }
 

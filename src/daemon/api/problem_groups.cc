@@ -82,8 +82,8 @@ std::vector<ProblemCause> find_causes(const std::vector<const doc::NodeRow*>& ro
   for (const NodeProblem& each : all) {
     const auto& [code, severity, text, subject] = *each.problem;
     const bool is_shared = shared_subjects.contains(subject);
-    ProblemCause& cause = is_shared ? causes[{subject, ""}]
-                                    : causes[{"", severity + " " + code + " " + text}];
+    ProblemCause& cause =
+        is_shared ? causes[{subject, ""}] : causes[{"", severity + " " + code + " " + text}];
     if (is_shared) cause.group.subject = subject;
     cause.add(each);
   }

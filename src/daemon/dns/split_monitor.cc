@@ -40,7 +40,7 @@ std::optional<ResolverProblem> SplitMonitor::failure() const {
     const std::string address = state.resolvers.front().address.text();
     const std::string names = domain == kInternetDomain ? "the internet's names" : domain;
     const Error error{Errc::kUnreachable, "no resolver of " + names + " responds",
-                 "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
+                      "check the DNS server on " + address + ", and `ginnel why " + address + "`"};
     if (domain == kInternetDomain) return ResolverProblem{error, std::nullopt};
     return ResolverProblem{error, state.resolvers.front().address};
   }

@@ -41,7 +41,8 @@ void add_self(MetricsText& out, const doc::Status& status, const Counters& count
   out.add(std::chrono::duration<double>(counters.longest_turn).count());
 
   ProblemCounts problems;
-  for (const doc::Problem& problem : status.health) ++problems[{problem.code, problem.severity, problem.subject}];
+  for (const doc::Problem& problem : status.health)
+    ++problems[{problem.code, problem.severity, problem.subject}];
   out.family("health_problems", "Health problems reported by `ginnel status`.");
   for (const auto& [kind, count] : problems) {
     out.add(count, {{"code", kind.code}, {"severity", kind.severity}, {"subject", kind.subject}});
@@ -54,7 +55,10 @@ void add_node_health(MetricsText& out, const ProblemsByNode& nodes) {
   out.family("node_problems", "On a hub, the health problems that each node reports.");
   for (const auto& [name, problems] : nodes) {
     for (const auto& [kind, count] : problems)
-      out.add(count, {{"node", name}, {"code", kind.code}, {"severity", kind.severity}, {"subject", kind.subject}});
+      out.add(count, {{"node", name},
+                      {"code", kind.code},
+                      {"severity", kind.severity},
+                      {"subject", kind.subject}});
   }
 }
 
@@ -188,7 +192,9 @@ ProblemsByNode ProblemSeries::admit(Instant now, const ProblemsByNode& reported)
       const std::string& label = out.size() < local_api::kPageRows ? name : other;
       ProblemCounts& counts = out[label];
       for (const auto& [kind, count] : problems)
-        counts[admit_kind(label, kind) ? kind : ProblemKind{other, kind.severity, "node " + label}] += count;
+        counts[admit_kind(label, kind) ? kind
+                                       : ProblemKind{other, kind.severity, "node " + label}] +=
+            count;
     }
   }
   return out;

@@ -13,7 +13,8 @@ void HealthReports::set_problems(Problems problems) {
   for (wire::HealthProblem& problem : problems) {
     problem.text.resize(std::min(problem.text.size(), wire::HealthProblem::kTextBytesMax));
     problem.subject.resize(std::min(problem.subject.size(), wire::HealthProblem::kSubjectBytesMax));
-    std::ranges::replace_if(problem.subject, std::not_fn(wire::HealthProblem::is_subject_character), '?');
+    std::ranges::replace_if(problem.subject, std::not_fn(wire::HealthProblem::is_subject_character),
+                            '?');
     const bool is_new_code = std::ranges::count(out, problem.code, &wire::HealthProblem::code) == 0;
     const bool is_new_subject = subjects.insert(problem.subject).second;
     (is_new_code ? out : is_new_subject ? other_subjects : repeated).push_back(std::move(problem));

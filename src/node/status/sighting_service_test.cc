@@ -12,7 +12,8 @@ class SightingServiceTest : public AdministeredNetwork {
   }
   // So long that a page has room for only a few nodes.
   static HealthReports::Problems problems_of(const std::string& name) {
-    return {wire::Health::kProblemsMax, {"E_DISK", true, name + std::string(500, 'x'), "node " + name}};
+    return {wire::Health::kProblemsMax,
+            {"E_DISK", true, name + std::string(500, 'x'), "node " + name}};
   }
 };
 

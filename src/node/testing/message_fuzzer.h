@@ -282,7 +282,9 @@ class MessageFuzzer {
   void send_kv(Impostor& to, KcpStreamKind kind, ConstBytes body);
 
   void denied(Impostor& to) { to.send(acl::Denied{}); }
-  void health(Impostor& to) { to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text", "hub a"}}}); }
+  void health(Impostor& to) {
+    to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text", "hub a"}}});
+  }
   void sightings_request(Impostor& to) { to.send(wire::SightingsRequest{}); }
   void sightings(Impostor& to) { to.send(wire::Sightings{.nodes = {{random_identity().id()}}}); }
   void links_request(Impostor& to) { to.send(wire::LinksRequest{}); }

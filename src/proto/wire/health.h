@@ -1,7 +1,8 @@
 // What does not work on a node, and what a hub knows about every node's state.
 //
 //   HEALTH             ranges u8;    each: address 16, length u8
-//                      problems u8;  each: flags u8, code text8, text blob16, subject text8 if flagged
+//                      problems u8;  each: flags u8, code text8, text blob16, subject text8 if
+//                      flagged
 //   SIGHTINGS_REQUEST  cursor: count u8 (0..1), id 17
 //   SIGHTINGS          the request's cursor, the next cursor
 //                      per node: id 17, flags u8, last_seen u64, version text8, problems if flagged

@@ -34,7 +34,7 @@ struct DaemonInfo {
   std::map<Prefix, Error> broken_routes;  // also listed in shared_problems
   // Those whose subject may be something else than this node, so that others can report it too.
   std::vector<doc::Problem> shared_problems;
-  std::optional<Error> names_error;       // set if members' names do not resolve on this host
+  std::optional<Error> names_error;  // set if members' names do not resolve on this host
   std::size_t mtu = 0;
   bool hub = false;
   bool lacks_public_address = false;   // hub with no address to put in tokens

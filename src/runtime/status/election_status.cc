@@ -54,7 +54,7 @@ void add_election_status(const node::Node& node, doc::Status& status) {
                              .text = "no Master: " + outage->error.text,
                              .fix = doc::command_hint(outage->error),
                              .cause = std::string(outage->cause),
- .subject = kMasterSubject});
+                             .subject = kMasterSubject});
   }
   const auto master = node.election_manager().master(io::now());
   if (!master) return;

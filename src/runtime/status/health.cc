@@ -43,7 +43,8 @@ std::optional<std::vector<doc::ReportedProblem>> reported_health(
   std::vector<doc::ReportedProblem> out;
   for (const wire::HealthProblem& problem : *seen->problems) {
     // With a line break, a member could add a line in the name of another.
-    out.push_back({problem.code, problem.is_error ? "error" : "warning", printable(problem.text), problem.subject});
+    out.push_back({problem.code, problem.is_error ? "error" : "warning", printable(problem.text),
+                   problem.subject});
     if (problem.subject.empty())
       out.back().subject = assumed_subject(problem.code, node_subject(name, seen->id.is_hub()));
   }

@@ -3,6 +3,7 @@
 #include "base/join_text.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
+#include "proto/records/wg_client.h"
 #include "runtime/config/ports.h"
 #include "runtime/doc/command_hints.h"
 #include "runtime/status/election_status.h"
@@ -11,7 +12,6 @@
 #include "runtime/status/level_status.h"
 #include "runtime/status/status_tag.h"
 #include "runtime/status/subjects.h"
-#include "proto/records/wg_client.h"
 
 namespace ginnel {
 
@@ -49,7 +49,9 @@ void add_expiry_warnings(const node::Node& node, const std::vector<std::string>&
       expiry <= io::wall() + kExpiryWarningPeriod)
     warn("this node's certificate has not been renewed and expires at " + rfc3339(expiry), "");
   if (names.empty()) return;
-  warn("certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) + " days: " + join_first(names, kListedNamesMax), "certificates");
+  warn("certificates expire within " + std::to_string(kExpiryWarningPeriod.count()) +
+           " days: " + join_first(names, kListedNamesMax),
+       "certificates");
 }
 
 std::optional<Error> level_reminder(const node::Node& node, const std::vector<Id>& members) {
@@ -61,9 +63,9 @@ std::optional<Error> level_reminder(const node::Node& node, const std::vector<Id
   };
   if (members.empty() || !std::ranges::all_of(members, is_ready)) return std::nullopt;
   return Error{Errc::kVersion,
-                      "every node is ready for network level " +
-                          std::to_string(records::kNewestLevel) +
-                          "; an admin can finish the upgrade with `ginnel level --raise`", "ginnel help E_LEVEL"};
+               "every node is ready for network level " + std::to_string(records::kNewestLevel) +
+                   "; an admin can finish the upgrade with `ginnel level --raise`",
+               "ginnel help E_LEVEL"};
 }
 
 // Replicas may share a bound token, so a suffix is a problem only if the policy uses the name.
@@ -98,9 +100,10 @@ std::vector<doc::Problem> full_disk_problems(const node::Node& node) {
     if (!member || member->state != MemberState::kAlive ||
         !StatusTag::disk_full().is_set_on(*member))
       continue;
-    const Error error{Errc::kFile,
-         "hub " + member->name + " cannot write to its disk, so it cannot enroll nodes or vote",
-         "free up space on that hub; run `ginnel doctor` there to see which disk is full"};
+    const Error error{
+        Errc::kFile,
+        "hub " + member->name + " cannot write to its disk, so it cannot enroll nodes or vote",
+        "free up space on that hub; run `ginnel doctor` there to see which disk is full"};
     out.push_back(health_warning("E_DISK", error, node_subject(member->name, true)));
   }
   return out;
@@ -122,16 +125,17 @@ void add_authority_problems(const node::Node& node, const RegistryChecks& regist
                                        authority.tenure_of(holder->membership.provenance()).end != 0
                                  : authority.is_revoked(appointed.holder);
     if (outlasts)
-      warn("admin key " + appointed.name, {Errc::kConflict,
-                     "the admin key " + appointed.name + " outlasts the access of its node",
-                     "ginnel admin remove " + appointed.name});
+      warn("admin key " + appointed.name,
+           {Errc::kConflict, "the admin key " + appointed.name + " outlasts the access of its node",
+            "ginnel admin remove " + appointed.name});
   }
   for (const records::Hash& invitation : registry.overused_invitations()) {
     const std::string id = records::short_id(invitation);
-    warn("token " + id, {Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
-                   "find them with `ginnel audit`; revoke the excess, or keep all with `ginnel "
-                   "invite --cancel " +
-                       id + "`"});
+    warn("token " + id,
+         {Errc::kTokenUsed, "the token " + id + " has enrolled more nodes than it allows",
+          "find them with `ginnel audit`; revoke the excess, or keep all with `ginnel "
+          "invite --cancel " +
+              id + "`"});
   }
 }
 
@@ -144,7 +148,8 @@ std::map<Id, std::size_t> find_orphaned_clients(const node::Node& node) {
   return out;
 }
 
-doc::Problem orphaned_clients_problem(const node::Node& node, const Id& gateway, std::size_t count) {
+doc::Problem orphaned_clients_problem(const node::Node& node, const Id& gateway,
+                                      std::size_t count) {
   const auto revocation = node.authority().current<records::Revocation>(gateway);
   const auto member = node.registry().find(gateway);
   std::string name = revocation ? revocation->as<records::Revocation>().name : "";
@@ -257,7 +262,8 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   const auto [confirmed, problem] = node.hub().reachability();
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem)
-    out.health.push_back(health_warning("E_HUB_PUBLIC", *problem, node_subject(out.self.name, info.hub)));
+    out.health.push_back(
+        health_warning("E_HUB_PUBLIC", *problem, node_subject(out.self.name, info.hub)));
   add_reported_outages(node, out.health);
   add_election_status(node, out);
   add_kv_status(node, out);
