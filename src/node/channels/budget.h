@@ -41,6 +41,9 @@ inline constexpr std::size_t kWindowBdps = 4;
 inline constexpr std::size_t kBaseKcpPacketBytes = 1153;
 // Limit on the span of unacknowledged sequence numbers. Segments beyond it are dropped.
 inline constexpr std::uint16_t kWindowSegmentsMax = 16384;
+// What a byte stream may send before the first window update, which takes an RTT. This covers
+// kChannelWindowBytes. A receiver that has less space drops the excess.
+inline constexpr std::uint16_t kFirstWindowSegments = 1024;
 // Charged per queued message or stored segment in addition to its size.
 inline constexpr std::size_t kQueueEntryOverheadBytes = 96;
 

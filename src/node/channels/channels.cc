@@ -1,6 +1,7 @@
 #include "node/channels/channels.h"
 
 #include "base/timers.h"
+#include "node/channels/tail_fec.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/signing.h"
 
@@ -38,6 +39,14 @@ auto find_by_key(const std::vector<KcpSendStream*>& sorted, const KcpStreamKey& 
 
 Channels::Channels(const Options& options, MemoryBudget& budget)
     : options_(options), budget_(budget) {}
+Channels::~Channels() = default;
+
+// Returns null if the node has no memory for such a purpose.
+TailFec* Channels::use_tail_fec() {
+  const SharedBuffers* shared = budget_.node().shared();
+  if (!tail_fec_ && shared) tail_fec_ = std::make_unique<TailFec>(shared->windows);
+  return tail_fec_.get();
+}
 
 Channels::Control& Channels::control(std::uint32_t number) {
   auto& control = controls_[control_index(number)];
@@ -82,6 +91,12 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   out_by_key_.insert(find_by_key(out_by_key_, key), kcp_stream.get());
   track(*kcp_stream, 0);
   return out_.emplace(number, std::move(kcp_stream)).first->second.get();
+}
+
+void Channels::open_stream(const KcpStreamKey& key, std::uint16_t first_window_segments) {
+  if (has_outgoing(key)) return;
+  if (KcpSendStream* opened = find_or_open_stream(key))
+    opened->set_first_window(first_window_segments);
 }
 
 Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {
@@ -147,6 +162,7 @@ void Channels::reset_stream(std::uint32_t number) {
   if (!key.is_background()) outstanding_ -= it->second->outstanding();
   out_by_key_.erase(find_by_key(out_by_key_, key));
   sendable_.erase(number);
+  if (tail_fec_) tail_fec_->forget_outgoing(number);
   out_.erase(it);
 }
 
@@ -219,6 +235,7 @@ KcpSendStream* Channels::find_outgoing(std::uint32_t number) {
 // May erase the stream.
 void Channels::after_ack(KcpSendStream& kcp_stream) {
   if (wire::is_control_stream(kcp_stream.number())) return;
+  if (tail_fec_ && kcp_stream.outstanding() == 0) tail_fec_->forget_outgoing(kcp_stream.number());
   if (kcp_stream.take_writable() || (pool_of(kcp_stream.key()).awaits_idle && kcp_stream.is_idle()))
     emit_writable(kcp_stream);
   if (kcp_stream.key().is_stream() && kcp_stream.take_progress()) emit_writable(kcp_stream);
@@ -241,6 +258,8 @@ void Channels::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   invalidate_caches();
   budget_.handle_timeout(now);
+  if (tail_fec_) tail_fec_->handle_timeout(now);
+  if (tail_fec_ && tail_fec_->is_empty()) tail_fec_.reset();
   if (stall_check_at_ && *stall_check_at_ <= now) release_stalled(now);
   for (const auto& control : controls_) {
     if (control) control->out.handle_timeout(now);
@@ -281,6 +300,7 @@ void Channels::handle_budget_freed() {
 
 std::optional<Instant> Channels::next_timeout() const {
   auto out = earlier(earlier(stall_check_at_, probe_at_), budget_.next_timeout());
+  if (tail_fec_) out = earlier(out, tail_fec_->next_timeout());
   for (const auto& control : controls_) {
     if (control) out = earlier(out, control->out.next_timeout());
   }

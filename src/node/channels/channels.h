@@ -91,6 +91,8 @@ struct ReceivedMessage {
   ByteVector data;
 };
 
+class TailFec;
+
 class Channels {
  public:
   using Event = std::variant<MessageArrived, KcpStreamWritable, KcpStreamOpened, ControlArrived>;
@@ -109,6 +111,7 @@ class Channels {
     std::size_t frame_bytes = kSmallFrameBytes;  // frame size for bulk streams
     bool is_probe = false;                       // repeat the latest data if there is nothing new
     bool is_control_only = false;                // application data must wait, except `kv`
+    TailFecPolicy tail_fec{};
     // Set by poll_frame().
     bool needs_number = false;  // the caller must number it and report its outcome
     bool has_more = false;      // data is still waiting
@@ -130,6 +133,7 @@ class Channels {
 
   // `budget` must outlive the channels.
   Channels(const Options& options, MemoryBudget& budget);
+  ~Channels();
 
   // Accepts the whole message or nothing. `id` must be unique or 0.
   Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes data) {
@@ -143,7 +147,8 @@ class Channels {
   Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes prefix,
                                const Payload& payload);
   // Opens our direction of a byte stream. The caller limits their number.
-  void open_stream(const KcpStreamKey& key) { (void)find_or_open_stream(key); }
+  void open_stream(const KcpStreamKey& key,
+                   std::uint16_t first_window_segments = kcp::kRemoteWindowInitial);
   std::size_t outgoing_byte_streams() const { return byte_stream_pool_.size; }
   // Exempts the peer's direction of a byte stream from kIncomingMax, since the caller now counts
   // it.
@@ -307,6 +312,10 @@ class Channels {
   void emit_arrived(const KcpStreamKey& key);
   Result<void, Drop> handle_window_segment(const kcp::Segment& segment);
   Result<void, Drop> handle_data_segment(Instant now, const kcp::Segment& segment);
+  bool receive_segment(Instant now, Incoming& kcp_stream, const kcp::Segment& segment);
+  TailFec* use_tail_fec();
+  void protect(Instant now, const TailFecPolicy& policy, kcp::Segment segment, Bytes encoded);
+  bool poll_repair(const Packet& packet, Writer& out);
   void release_stalled(Instant now);
   void tune_window(Incoming& kcp_stream);
   void after_receive(Incoming& kcp_stream);
@@ -338,6 +347,7 @@ class Channels {
   FlatSet<std::uint32_t> owes_window_;  // those of in_ that have a window update to send
   SeenKcpStreams seen_;
   std::unique_ptr<Tombstones> tombstones_;  // created lazily
+  std::unique_ptr<TailFec> tail_fec_;       // likewise, and only on a lossy path
   SentSegments in_flight_;                  // see kSegmentsInFlightMax
   // Round-robin positions in out_, for sparse and bulk streams.
   std::array<std::uint32_t, 2> last_served_{};

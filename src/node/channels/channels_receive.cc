@@ -1,5 +1,6 @@
 // Receive side of Channels: reassembles KCP segments into messages.
 #include "node/channels/channels.h"
+#include "node/channels/tail_fec.h"
 
 namespace ginnel::node {
 namespace {
@@ -16,11 +17,13 @@ auto find_incoming(const auto& sorted, const KcpStreamKey& key, std::uint32_t nu
 
 Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
                                                            const kcp::Segment& segment) {
-  if (segment.cmd == kcp::Cmd::kPush) {
+  const std::uint32_t number = segment.conv.value();
+  const bool is_repair = segment.cmd == kcp::Cmd::kPush && segment.frg == kRepairFrg;
+  if (is_repair && !in_.contains(number)) return {};  // its stream may have ended without a loss
+  if (segment.cmd == kcp::Cmd::kPush && !is_repair) {
     peer_time_ = segment.ts;
     peer_time_at_ = now;
   }
-  const std::uint32_t number = segment.conv.value();
   if (wire::is_control_stream(number)) {
     ControlReceiveStream& kcp_stream = control(number).in;
     // Otherwise the lease stream would be a second large buffer outside the budget.
@@ -43,10 +46,11 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
     found = in_.emplace(number, std::make_unique<Incoming>(number, budget_)).first;
   }
   Incoming& kcp_stream = *found->second;
+  if (kcp_stream.is_reset && is_repair) return {};
   if (kcp_stream.is_reset) return Fail(Drop::kStreamReset);
   const bool was_ready = kcp_stream.is_ready();
   const kcp::Sn una = kcp_stream.una();
-  const bool is_accepted = kcp_stream.handle_segment(segment);
+  const bool is_accepted = receive_segment(now, kcp_stream, segment);
   track(kcp_stream);
   if (!is_accepted) return Fail(Drop::kRejected);
   if (kcp_stream.has_partial_message()) {
@@ -55,6 +59,19 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   }
   if (!kcp_stream.key || kcp_stream.is_ready() != was_ready) after_receive(kcp_stream);
   return {};
+}
+
+// The packet of a recovered segment still counts as lost. The sender thus keeps measuring the path's
+// loss, and retransmits whatever the window had no space for.
+bool Channels::receive_segment(Instant now, Incoming& kcp_stream, const kcp::Segment& segment) {
+  if (segment.cmd != kcp::Cmd::kPush) return kcp_stream.handle_segment(segment);
+  if (segment.frg != kRepairFrg && !kcp_stream.handle_segment(segment)) return false;
+  TailFec* const fec = segment.frg == kProtectedFrg ? use_tail_fec() : tail_fec_.get();
+  if (!fec) return true;
+  fec->handle_segment(now, segment);
+  while (const auto recovered = fec->poll_recovered(segment))
+    (void)kcp_stream.handle_segment(*recovered);
+  return true;
 }
 
 std::optional<Channels::Event> Channels::poll_event(const ControlFilter& accepts) {
@@ -86,6 +103,7 @@ void Channels::erase_incoming(std::uint32_t number) {
   if (kcp_stream.key) in_by_key_.erase(find_incoming(in_by_key_, *kcp_stream.key, number));
   if (kcp_stream.is_admitted) --admitted_;
   owes_window_.erase(number);
+  if (tail_fec_) tail_fec_->forget_incoming(number);
 }
 
 void Channels::admit_stream(const KcpStreamKey& key) {

@@ -3,6 +3,7 @@
 
 #include "base/timers.h"
 #include "node/channels/channels.h"
+#include "node/channels/tail_fec.h"
 
 namespace ginnel::node {
 
@@ -17,21 +18,45 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   frame_bytes_max_ = std::max(frame_bytes_max_, static_cast<std::uint16_t>(packet.frame_bytes));
   Writer out(buffer.subspan(std::min(buffer.size(), kFramePrefixBytes)));
   const auto segment = poll_segment(now, packet, out);
-  if (!segment) {
+  if (!segment && !poll_repair(packet, out)) {
     nothing_to_send_ =
         !packet.is_control_only && packet.permit.allows_bulk && buffer.size() >= frame_bytes_max_;
     return 0;
   }
-  const FrameType type = segment->cmd == kcp::Cmd::kWins ? FrameType::kKcpWindow : FrameType::kKcp;
+  if (segment) {
+    in_flight_.add({packet.number, segment->conv.value(), segment->sn, segment->cmd});
+    protect(now, packet.tail_fec, *segment, buffer.subspan(kFramePrefixBytes, out.size()));
+  }
+  const bool is_window = segment && segment->cmd == kcp::Cmd::kWins;
+  const FrameType type = is_window ? FrameType::kKcpWindow : FrameType::kKcp;
   Writer(buffer)
       .u8(static_cast<std::uint8_t>(type))
       .u16le(static_cast<std::uint16_t>(kEpochBytes + out.size()))
       .u16le(low16(options_.own_epoch))
       .u16le(low16(options_.peer_epoch));
-  in_flight_.add({packet.number, segment->conv.value(), segment->sn, segment->cmd});
   packet.needs_number = true;
   packet.has_more = !packet.is_control_only && has_unsent();
   return kFramePrefixBytes + out.size();
+}
+
+// Marks the segment in `encoded` if repairs will cover it.
+void Channels::protect(Instant now, const TailFecPolicy& policy, kcp::Segment segment,
+                       Bytes encoded) {
+  if (policy.loss == 0 || segment.cmd != kcp::Cmd::kPush) return;
+  const KcpSendStream& kcp_stream = *find_outgoing(segment.conv.value());
+  TailFec* const fec = kcp_stream.key().is_stream() ? use_tail_fec() : nullptr;
+  segment.payload = encoded.subspan(kcp::kHeaderBytes);
+  if (!fec || !fec->protect(now, policy, kcp_stream, segment)) return;
+  segment.frg = kProtectedFrg;
+  Writer header(encoded);
+  kcp::write_header(header, segment, segment.payload.size());
+}
+
+// Repairs use only what the congestion window and all streams leave, so they displace no data.
+bool Channels::poll_repair(const Packet& packet, Writer& out) {
+  if (!tail_fec_ || !packet.permit.allows_bulk || packet.is_control_only || packet.is_probe)
+    return false;
+  return !has_unsent() && tail_fec_->write_repair(out);
 }
 
 // Priority order: window updates, the control streams, sparse streams, bulk streams.

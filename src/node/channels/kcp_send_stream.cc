@@ -40,7 +40,7 @@ std::size_t KcpSendStream::window() const {
   const bool under_pressure = is_under_pressure();
   if (!under_pressure && !key_.is_stream()) return base;
   // Only data in flight needs the path's window. A paused byte stream would fill it with the rest.
-  const auto unsent = static_cast<std::size_t>(write_offset_ - unsent_.offset);
+  const auto unsent = static_cast<std::size_t>(unsent_bytes());
   const std::size_t sent = outstanding_ - std::min(outstanding_, unsent);
   return std::min(base, sent + (under_pressure ? kStreamBacklogBytes : kChannelWindowBytes));
 }
@@ -59,7 +59,7 @@ std::size_t KcpSendStream::budget_available() const {
 bool KcpSendStream::can_accept(std::size_t bytes) const {
   // As with TCP_NOTSENT_LOWAT, a backlog of requests stays outside, where it can still be shed.
   const std::size_t unsent_max = std::max<std::size_t>(path_window_ / 2, kStreamGuaranteedBytes);
-  if (key_.kind == KcpStreamKind::kRequests && write_offset_ - unsent_.offset >= unsent_max)
+  if (key_.kind == KcpStreamKind::kRequests && unsent_bytes() >= unsent_max)
     return false;
   return outstanding_ == 0 || outstanding_ + bytes <= window();
 }
@@ -126,7 +126,7 @@ std::optional<kcp::Segment> KcpSendStream::poll_segment(Instant now, std::size_t
   const bool is_new = lost_.empty();
   const kcp::Sn sn = is_new ? next_ : *lost_.begin();
   const auto new_bytes = static_cast<std::uint32_t>(
-      std::min<std::uint64_t>(write_offset_ - unsent_.offset, packet_bytes - kcp::kHeaderBytes));
+      std::min<std::uint64_t>(unsent_bytes(), packet_bytes - kcp::kHeaderBytes));
   Segment segment = is_new ? Segment{.begin = unsent_, .size = new_bytes} : segments_.at(sn);
   if (out.remaining() < kcp::kHeaderBytes + segment.size) return std::nullopt;
 
@@ -206,6 +206,7 @@ void KcpSendStream::release_acknowledged() {
   // The table is not charged to the budget, so it must stay small compared with the data.
   if (queued_.empty()) {
     segments_.release();
+    flight_start_ = next_;
   } else if (segments_.capacity() * sizeof(Segment) > outstanding_ / 4) {
     segments_.shrink(una_, segments_in_flight());
   }

@@ -47,6 +47,12 @@ struct KcpStreamKey {
 // Shared with the application's thread, and among the subscribers of a published message.
 using Payload = std::shared_ptr<const ByteVector>;
 
+// How to protect short flights; see TailFec.
+struct TailFecPolicy {
+  double loss = 0;          // the rate to expect, or 0 for no FEC
+  double overhead_max = 0;  // repairs per segment
+};
+
 class KcpSendStream {
  public:
   // `preamble` is sent before any message and is not charged to the budget.
@@ -58,6 +64,8 @@ class KcpSendStream {
   std::uint32_t number() const { return number_; }
   const KcpStreamKey& key() const { return key_; }
 
+  // Call before the first segment.
+  void set_first_window(std::uint16_t segments) { window_end_ = kcp::Sn(segments); }
   // Sizes the window as a multiple of the BDP, since each loss costs another RTT.
   void set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy);
   bool is_bulk() const { return outstanding_ > kSparseBytesMax; }
@@ -80,6 +88,10 @@ class KcpSendStream {
     return has_data_to_send() || owes_probe_ || is_window_closed() != next_timeout().has_value();
   }
 
+  // A flight lasts until everything that was queued is acknowledged.
+  std::uint32_t flight_segments() const { return next_.value() - flight_start_.value(); }
+  bool is_newest(kcp::Sn sn) const { return sn.value() + 1 == next_.value(); }
+  std::uint64_t unsent_bytes() const { return write_offset_ - unsent_.offset; }
   // Unacknowledged bytes, including message headers.
   std::size_t outstanding() const { return outstanding_; }
   // Unacknowledged bytes, excluding message headers. Not for control streams.
@@ -156,6 +168,7 @@ class KcpSendStream {
   std::uint64_t reported_offset_ = write_offset_;  // see take_progress()
   Instant progressed_at_;
   std::uint32_t path_window_ = 0;  // from set_bdp()
+  kcp::Sn flight_start_;
   bool owes_probe_ = false;
   bool closed_ = false;
 };

@@ -80,9 +80,12 @@ bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
 Channels::Packet LinkRepairManager::next_packet(Instant now, const Session& session) {
   if (!session.link()) return {.number = first_packet_number(now, session)};
   const congestion::PathTransport& path = session.link()->path();
-  return {.number = path.next_number(),
-          .permit = path.permit(now),
-          .is_probe = path.wants_data_in_probe()};
+  Channels::Packet packet{.number = path.next_number(),
+                          .permit = path.permit(now),
+                          .is_probe = path.wants_data_in_probe()};
+  if (packet.permit.is_lossy)
+    packet.tail_fec = {session.link()->tail_fec_loss(), session.link()->overhead_max()};
+  return packet;
 }
 
 PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
@@ -94,6 +97,8 @@ PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
   }
   repair.link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
   repair.link->set_peer_is_current(session.hello.negotiated().is_current());
+  const bool is_metered = config_.metered || session.hello.is_peer_metered();
+  repair.link->allow_tail_fec(config_.repair && !is_metered);
   if (session.is_managed() && !repair.next_review) repair.next_review = now + 1s;
   return *repair.link;
 }

@@ -447,6 +447,7 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   if (session.id) hello.certificate_accepted = true;
   hello.version_min = requirement_of(records_.level()).wire_version;
   if (!config_.has_ip_stack) hello.features |= wire::kNoIpStack;
+  if (config_.metered) hello.features |= wire::kMetered;
   hello.chain = self_.chain;
   hello.records_digest = records_.digest();
   if (session.is_to_hub() || (session.id && session.id->is_hub()))

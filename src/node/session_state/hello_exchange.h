@@ -76,6 +76,7 @@ class HelloExchange {
 
   // False for a program's embedded node, unless it runs 0.3.
   bool peer_has_ip_stack() const { return peer_has_ip_stack_; }
+  bool is_peer_metered() const { return is_peer_metered_; }
   bool we_accepted_peer() const { return we_accepted_peer_; }
   bool is_complete() const { return peer_accepted_us_ && we_accepted_peer_; }
   /// Whether a HELLO from the peer has ever been accepted. Not reset by start().
@@ -97,6 +98,7 @@ class HelloExchange {
   Instant key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;
+  bool is_peer_metered_ = false;
   bool challenging_ = false;
   bool send_once_ = false;
   bool peer_accepted_us_ = false;

@@ -65,6 +65,17 @@ void PeerLink::set_overhead_max(double ratio) {
   if (sender_) sender_->set_redundancy_ratio(ratio);
 }
 
+// FEC trades bytes for a round trip. That does not pay if the round trip is short, or if the path is
+// so slow that the repairs would delay what follows. Against a full queue, it would add to the loss.
+double PeerLink::tail_fec_loss() const {
+  if (!allows_tail_fec_ || !is_peer_current_ || overhead_max_ <= 0) return 0;
+  const congestion::PathStats path = path_.stats();
+  if (path.min_rtt < kTunables.mode.high_rtt || path.rate < kTunables.guard.slow_rate) return 0;
+  const bool is_effective = path.random_loss >= kTunables.redundancy.loss_min &&
+                            path.random_loss <= kTunables.fec.loss_max;
+  return is_effective ? path.random_loss : 0;
+}
+
 double PeerLink::overhead() const {
   double bytes = stream_bytes_, extra = stream_overhead_bytes_;
   if (sender_) {

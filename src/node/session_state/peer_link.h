@@ -48,6 +48,10 @@ class PeerLink {
   const congestion::PathTransport& path() const { return path_; }
   // Limits duplicates and FEC relative to the data sent (link.overhead_max).
   void set_overhead_max(double ratio);
+  double overhead_max() const { return overhead_max_; }
+  void allow_tail_fec(bool is_allowed) { allows_tail_fec_ = is_allowed; }
+  // The loss rate against which byte streams should protect their short flights, or 0.
+  double tail_fec_loss() const;
   // Compatibility with 0.3: it does not decode FEC for flows other than TCP, and its buffers are
   // smaller.
   void set_peer_is_current(bool is_current) { is_peer_current_ = is_current; }
@@ -142,6 +146,7 @@ class PeerLink {
   double overhead_max_ = kTunables.redundancy.default_ratio;
   bool wants_rtt_sample_ = false;
   bool is_peer_current_ = false;
+  bool allows_tail_fec_ = false;
   Instant polled_at_;  // earlier send timers have had their chance
   Instant last_push_;
   Instant last_arrival_;  // of a REPAIRED frame

@@ -88,6 +88,8 @@ std::size_t FecEncoder::write(std::uint32_t number, std::uint16_t flow, std::uin
   return kFecHeaderBytes + size;
 }
 
+FecDecoder::FecDecoder() : FecDecoder(ip_packet_size) {}
+
 void FecDecoder::update_newest(std::uint32_t seq) {
   if (!newest_ || seq_sub(*newest_, seq) >= kLateMax) newest_ = seq;
 }
@@ -192,7 +194,7 @@ void FecDecoder::solve() {
     const std::uint32_t seq = row.unknowns.front().seq;
     const bool is_old = seq_sub(*newest_, seq) >= SourceWindow::kCapacity;
     if (is_old || row.unknowns.size() > 1) return is_old;
-    const std::size_t size = ip_packet_size(row.sum);
+    const std::size_t size = size_of_(row.sum);
     if (size == 0) return true;
     window_.add(seq, ConstBytes(row.sum).first(size));
     recovered_.push_back(seq);

@@ -67,6 +67,12 @@ class FecEncoder {
 
 class FecDecoder {
  public:
+  // Returns the size of a recovered packet without its padding, or 0 if it is invalid.
+  using SizeOf = std::size_t (*)(ConstBytes padded);
+
+  FecDecoder();  // for IP packets
+  explicit FecDecoder(SizeOf size_of) : size_of_(size_of) {}
+
   void add(std::uint32_t seq, ConstBytes packet);
   // `frame` must have Ordering::kFec. Malformed frames are ignored.
   void add_repair(const Frame& frame);
@@ -97,6 +103,7 @@ class FecDecoder {
   void insert(Equation row);
   void solve();
 
+  SizeOf size_of_;
   SourceWindow window_;
   std::optional<std::uint32_t> newest_;
   std::int64_t work_ = 0;

@@ -24,8 +24,9 @@ inline constexpr std::uint8_t kWireVersion = 5;
 inline constexpr std::uint8_t kWireVersionMin = 4;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
-// A bit of Hello::features that describes the sender, and is therefore not negotiated.
+// Bits of Hello::features that describe the sender, and are therefore not negotiated.
 inline constexpr std::uint64_t kNoIpStack = 1;
+inline constexpr std::uint64_t kMetered = 2;
 
 bool is_printable(std::string_view text);  // ASCII only
 
@@ -37,7 +38,7 @@ struct Hello {
   std::uint8_t version_max = kWireVersion;
   bool certificate_accepted = false;  // the sender has accepted the receiver's certificate
   bool reply_requested = false;       // the sender's certificate is not yet acknowledged
-  std::uint64_t features = 0;         // kNoIpStack; other bits are reserved for extensions
+  std::uint64_t features = 0;         // see above; other bits are reserved for extensions
   std::uint64_t epoch = 0;
   ConstBytes chain;  // the certificate; empty if the sender is enrolling
   std::array<std::uint8_t, 16> records_digest{};
