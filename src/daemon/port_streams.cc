@@ -103,6 +103,21 @@ void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
                     to.port};
   streams_.open(io::now(), call, id.text(), wire::PortChannel::to_address(to).text(),
                 gateway::Dialer::kAttemptTimeout);
+  opening_.at(call).pipe->control.waker = [this, call] { offer_early_data(call); };
+  offer_early_data(call);
+}
+
+// Only a client whose TCP connection the gateway has already accepted writes this early. One of the
+// proxy waits for its reply.
+void PortStreams::offer_early_data(std::uint64_t call) {
+  const auto found = opening_.find(call);
+  if (found == opening_.end()) return;
+  Entry& entry = found->second;
+  const ByteVector data = entry.pipe->with_state(
+      [&](const State& state) { return state.to_peer.copy_from(entry.offered_bytes); });
+  if (data.empty()) return;
+  streams_.offer_early_data(call, entry.offered_bytes, data);
+  entry.offered_bytes += data.size();
 }
 
 // The gateway limits the number of these streams, since each has one of its sessions.
@@ -134,6 +149,7 @@ bool PortStreams::handle_opened(const node::StreamOpened& opened) {
   const auto opening = opening_.extract(opened.call);
   if (opening.empty()) return false;
   if (opened.stream) {
+    opening.mapped().pipe->with_state([&](State& state) { state.to_peer.pop(opened.early_bytes); });
     add(*opened.stream, opening.mapped());
   } else {
     opening.mapped().pipe->fail(errno_of(opened.stream.error()));
@@ -218,8 +234,10 @@ bool PortStreams::advance(const node::StreamId& id) {
     } else {
       receive(id, state);
     }
-    if (!state.is_connecting && state.error == 0) transmit(id, entry, state);
-    const bool is_flushing = state.to_peer.has_ended() && !entry.is_finished && state.error == 0;
+    const bool is_connected = !state.is_connecting && state.error == 0;
+    if (is_connected) transmit(id, entry, state);
+    const bool is_flushing =
+        is_connected && state.to_peer.has_ended() && !entry.is_finished && state.error == 0;
     return state.is_abandoned && !is_flushing;
   });
   entry.pipe->wake(entry.pipe->gateway);

@@ -40,11 +40,13 @@ class PortStreams {
     Pool pool = Pool::kNone;
     Id remote{};  // for the limits: the node at the other end, and the port of the server
     std::uint16_t port = 0;
-    bool is_finished = false;  // closed for writing
+    std::size_t offered_bytes = 0;  // as early data, which stays in the pipe
+    bool is_finished = false;       // closed for writing
   };
 
   bool has_capacity(Pool pool, const Id& remote, std::uint16_t port) const;
   bool owns_addresses(const Entry& entry) const;
+  void offer_early_data(std::uint64_t call);
   bool handle_opened(const node::StreamOpened& opened);
   bool handle_incoming(const node::StreamIncoming& incoming);
   void connect_for_program(const node::StreamId& id, const Id& host, std::uint16_t port);

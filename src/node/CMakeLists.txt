@@ -139,6 +139,7 @@ ginnel_test(node_routers_test SOURCES routes/many_routers_test.cc
   DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
 ginnel_test(node_reachability_test SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
+ginnel_test(node_early_data_test SOURCES tests/messaging/early_data_test.cc DEPS ${fixtures})
 ginnel_test(node_flood_test SOURCES tests/security/flood_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})
 # Measures the heap, which would include the memoized results.

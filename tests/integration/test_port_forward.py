@@ -120,6 +120,28 @@ def test_connection_waits_for_a_busy_peer(alice, bob, echo):
         assert round_trip(forward.port(), b"x") == b"x", forward.output
 
 
+def test_early_data_reaches_only_an_allowed_server(alice, bob):
+    data = os.urandom(300_000)  # more than the early data
+
+    def send_before_the_acceptance(port):
+        bob.stop(signal.SIGSTOP)
+        threading.Timer(0.3, bob.stop, [signal.SIGCONT]).start()
+        connection = socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT)
+        connection.sendall(data[:1000])
+        return connection
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        with Command(alice, "forward", "0", f"bob:{port}") as forward:
+            with Command(bob, "serve", str(port), "--allow", "carol"), send_before_the_acceptance(forward.port()):
+                assert forward.wait_for("does not allow this node"), forward.output
+            assert not select.select([server], [], [], 0)[0]
+
+            with Command(bob, "serve", str(port)):
+                threading.Thread(target=lambda: EchoServer.echo(server.accept()[0]), daemon=True).start()
+                assert exchange(send_before_the_acceptance(forward.port()), data[1000:]) == data
+
+
 def test_bidirectional_transfer(alice, bob, echo):
     data = os.urandom(4 << 20)
     with Command(bob, "serve", str(echo.port)), Command(alice, "forward", "0", f"bob:{echo.port}") as forward:

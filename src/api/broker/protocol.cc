@@ -48,7 +48,7 @@ auto fields(Is<Undelivered> auto& v) {
 }
 auto fields(Is<Completed> auto& v) {
   return std::tie(v.call, v.error, v.peer, v.peer_name, v.data, v.was_delivered, v.is_rejected,
-                  v.headers);
+                  v.headers, v.early_bytes);
 }
 auto fields(Is<Deliver> auto& v) {
   return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
@@ -64,6 +64,7 @@ auto fields(Is<StreamListen> auto& v) { return std::tie(v.listener, v.channel, v
 auto fields(Is<StreamWrite> auto& v) { return std::tie(v.stream, v.data); }
 auto fields(Is<StreamConsumed> auto& v) { return std::tie(v.stream, v.bytes_read); }
 auto fields(Is<StreamClose> auto& v) { return std::tie(v.stream, v.bytes_read, v.is_reset); }
+auto fields(Is<StreamEarlyData> auto& v) { return std::tie(v.call, v.offset, v.data); }
 auto fields(Is<StreamAccepted> auto& v) { return std::tie(v.stream, v.listener, v.peer); }
 auto fields(Is<StreamIdentity> auto& v) { return std::tie(v.stream, v.peer); }
 auto fields(Is<PeerIdentity> auto& v) { return std::tie(v.id, v.name, v.tags, v.owner); }

@@ -187,7 +187,8 @@ struct Completed {
   ByteVector data = {};
   bool was_delivered = false;  // see node::AckCompleted
   bool is_rejected = false;
-  std::string headers = {};  // of a reply, as a header block
+  std::string headers = {};       // of a reply, as a header block
+  std::uint64_t early_bytes = 0;  // see node::StreamOpened
 };
 struct Deliver {
   std::uint64_t delivery = 0;

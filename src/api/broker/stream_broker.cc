@@ -50,6 +50,14 @@ void StreamBroker::cancel_open(ClientId client, std::uint64_t call) {
   if (it != opening_.end()) core_.streams().cancel(opening_.extract(it).key());
 }
 
+bool StreamBroker::apply(ClientId client, const StreamEarlyData& early) {
+  for (const auto& [call, key] : opening_) {
+    if (key == Key{client, early.call})
+      core_.streams().offer_early_data(call, early.offset, *early.data);
+  }
+  return true;
+}
+
 void StreamBroker::handle_opened(const node::StreamOpened& opened) {
   const auto opening = opening_.extract(opened.call);
   if (opening.empty()) {
@@ -64,7 +72,8 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
     return notify_(key.client, Completed{key.number, error});
   }
   Entry& entry = add(key, *opened.stream);
-  notify_(key.client, Completed{.call = key.number, .peer = entry.id.peer});
+  notify_(key.client,
+          Completed{.call = key.number, .peer = entry.id.peer, .early_bytes = opened.early_bytes});
   deliver(entry);
   transmit(entry);
 }

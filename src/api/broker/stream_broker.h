@@ -57,6 +57,7 @@ class StreamBroker {
   };
 
   bool apply(ClientId client, const StreamListen& listen);
+  bool apply(ClientId client, const StreamEarlyData& early);
   bool apply(ClientId client, const auto& command);
   bool apply(Entry& entry, const StreamWrite& write);
   bool apply(Entry& entry, const StreamConsumed& consumed);

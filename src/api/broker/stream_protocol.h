@@ -55,7 +55,14 @@ struct StreamClose {
   std::uint64_t bytes_read = 0;
   bool is_reset = false;  // implied unless the FIN was written
 };
-using StreamCommand = std::variant<StreamListen, StreamWrite, StreamConsumed, StreamClose>;
+// For a pending kOpenStream; see node::Streams::offer_early_data(). Ignored once it has completed.
+struct StreamEarlyData {
+  std::uint64_t call = 0;
+  std::uint64_t offset = 0;
+  std::shared_ptr<const ByteVector> data;
+};
+using StreamCommand =
+    std::variant<StreamListen, StreamWrite, StreamConsumed, StreamClose, StreamEarlyData>;
 
 // --- Notifications
 

@@ -92,10 +92,12 @@ void StreamTable::stop_listening() {
     out_->push(broker::StreamListen{number, acceptor.channel, false});
 }
 
-Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel) {
+Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
+                          std::uint64_t early_bytes) {
   const auto state = std::make_shared<State>();
   state->number = number;
   state->peer = peer;
+  state->out.bytes = early_bytes;
   Stream stream(std::shared_ptr<StreamHandle>(
       new StreamHandle{shared_from_this(), state, peer.id, std::move(channel)}));
   const Guard lock(mutex_);
@@ -298,7 +300,8 @@ void StreamTable::set_waker(State& stream, std::function<void()> waker) {
 
 StreamTable::Status StreamTable::status(const State& stream) const {
   const Guard lock(mutex_);
-  return {stream.in.error ? stream.in.error : stream.out.error, stream.in.has_fin};
+  return {stream.in.error ? stream.in.error : stream.out.error, stream.in.has_fin,
+          stream.out.bytes};
 }
 
 // Once no call can block any more, this destroys the handlers, which may hold the last handle.

@@ -43,8 +43,9 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   // is called after every change, on any thread and under the mutex, until it is replaced.
   void set_waker(State& stream, std::function<void()> waker);
   struct Status {
-    std::optional<Error> error;  // of either direction
-    bool has_fin = false;        // the peer's data is complete
+    std::optional<Error> error;       // of either direction
+    bool has_fin = false;             // the peer's data is complete
+    std::uint64_t bytes_written = 0;  // including early data
   };
   Status status(const State& stream) const;
   // Complete only for an incoming stream.
@@ -66,7 +67,8 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   // --- I/O thread
 
   // Returns the first handle of a stream that the Broker has opened.
-  Stream adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel);
+  Stream adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
+               std::uint64_t early_bytes = 0);
   void handle(broker::StreamNotification notification);
   // Fails all streams. kClosed is permanent.
   void abort(const Error& reason);

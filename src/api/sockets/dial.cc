@@ -74,6 +74,23 @@ void Dial::open() {
   };
   open_call_ = client_.open_stream(to_.peer, wire::port_channel(to_.port), deadline_ - io::now(),
                                    opened, refused_by_);
+  send_early_data(0);
+}
+
+std::size_t Dial::early_capacity() const {
+  return is_any_target(to_.peer) || stream_ ? 0 : wire::kEarlyBytesMax - early_data_.size();
+}
+
+void Dial::offer_early_data(ConstBytes data) {
+  early_data_.insert(early_data_.end(), data.begin(), data.end());
+  send_early_data(early_data_.size() - data.size());
+}
+
+void Dial::send_early_data(std::size_t offset) {
+  if (open_call_ == 0 || offset == early_data_.size()) return;
+  client_.outgoing()->push(broker::StreamEarlyData{
+      open_call_, offset,
+      broker::make_payload(to_vector(ConstBytes(early_data_).subspan(offset)))});
 }
 
 void Dial::handle_opened(Result<Stream, Error> stream) {
@@ -82,6 +99,9 @@ void Dial::handle_opened(Result<Stream, Error> stream) {
   if (stream) {
     stream_ = std::make_unique<StreamConnection>(loop_, *std::move(stream));
     stream_->set_waker([this] { loop_.set(alarm_, io::now()); });
+    const auto sent = static_cast<std::size_t>(
+        std::min<std::uint64_t>(stream_->status().bytes_written, early_data_.size()));
+    early_data_ = to_vector(ConstBytes(early_data_).subspan(sent));
     status_deadline_ =
         has_alternative() ? std::min(deadline_, now + kStatusTimeoutForAny) : deadline_;
     return read_status();

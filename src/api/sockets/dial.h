@@ -24,9 +24,17 @@ class Dial {
   ~Dial();
   Dial(const Dial&) = delete;
 
+  // How much more offer_early_data() takes. With kAnyResponder, nothing.
+  std::size_t early_capacity() const;
+  // Sends the first data of the connection with the open, as far as the node allows.
+  void offer_early_data(ConstBytes data);
+  // After a success, the part of that data which must still be written to the stream.
+  ByteVector take_unsent() { return std::move(early_data_); }
+
  private:
   void advance();
   void open();
+  void send_early_data(std::size_t offset);
   void handle_opened(Result<Stream, Error> stream);
   void read_status();
   void handle_refusal(Error error);
@@ -45,6 +53,7 @@ class Dial {
   std::unique_ptr<StreamConnection> stream_;                           // awaits the status
   Instant status_deadline_;
   std::set<Id> refused_by_;
+  ByteVector early_data_;  // once stream_ is set, only what it has not sent
 };
 
 }  // namespace ginnel::api

@@ -3,6 +3,7 @@
 #include "api/sockets/descriptor_share.h"
 #include "base/token_bucket.h"
 #include "io/clock.h"
+#include "proto/wire/port_stream.h"
 #include "runtime/bridge/socket_connection.h"
 
 namespace ginnel::api {
@@ -15,6 +16,7 @@ constexpr Nanoseconds kAcceptRetryDelay = 50ms;
 constexpr std::size_t kDialBacklog = 256;
 constexpr int kAcceptsPerTurn = 64;
 constexpr TokenBucket kSaturatedLogLimit(1, 1min);
+static_assert(wire::kEarlyBytesMax <= 2 * bridge::Splice::kBufferBytes);
 
 }  // namespace
 
@@ -60,8 +62,22 @@ void PortForwarder::accept() {
     pending.client = std::make_unique<bridge::SocketConnection>(loop_, *std::move(client));
     pending.dial.emplace(loop_, client_, options_.to, options_.timeout(),
                          std::bind_front(&PortForwarder::handle_dialed, this, id));
+    // Dials to a silent peer pile up, and must not all hold data.
+    if (pending_.size() > kDialBacklog) continue;
+    pending.client->set_waker([this, &pending] { read_early_data(pending); });
+    read_early_data(pending);
   }
   if (pending_.size() >= kDialBacklog) pause_accepting();
+}
+
+// The bridge reads the end of the data, or the error, again.
+void PortForwarder::read_early_data(PendingConnection& pending) {
+  std::array<std::byte, bridge::Splice::kBufferBytes> buffer;
+  while (const std::size_t capacity = std::min(pending.dial->early_capacity(), buffer.size())) {
+    const std::size_t size = pending.client->read(Bytes(buffer).first(capacity)).size;
+    if (size == 0) return;
+    pending.dial->offer_early_data(ConstBytes(buffer).first(size));
+  }
 }
 
 void PortForwarder::pause_accepting() {
@@ -71,6 +87,7 @@ void PortForwarder::pause_accepting() {
 
 void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
   auto client = std::move(pending_.at(id).client);
+  const ByteVector unsent = pending_.at(id).dial->take_unsent();
   pending_.erase(id);
   if (pending_.size() < kDialBacklog) set_accepting(true);
   if (!stream) return options_.on_failed(stream.error());
@@ -78,7 +95,7 @@ void PortForwarder::handle_dialed(std::uint64_t id, Dial::Outcome stream) {
     if (error) options_.on_failed({error->code, "connection broken: " + error->text, *error});
     bridges_.erase(id);
   };
-  bridges_.try_emplace(id, loop_, std::move(client), *std::move(stream), on_closed);
+  bridges_.try_emplace(id, loop_, std::move(client), *std::move(stream), on_closed, unsent);
 }
 
 bool PortForwarder::is_flushed() const {

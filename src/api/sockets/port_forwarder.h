@@ -40,6 +40,7 @@ class PortForwarder {
   void pause_accepting();
   void set_accepting(bool is_accepting);
   void report_saturated(const std::string& reason);
+  void read_early_data(PendingConnection& pending);
   void handle_dialed(std::uint64_t id, Dial::Outcome stream);
 
   io::EventLoop& loop_;

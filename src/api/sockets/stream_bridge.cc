@@ -41,11 +41,12 @@ bridge::Connection::IoResult StreamConnection::write(ConstBytes bytes) {
 }
 
 StreamBridge::StreamBridge(io::EventLoop& loop, std::unique_ptr<bridge::Connection> socket,
-                           std::unique_ptr<StreamConnection> stream, OnClosed on_closed)
+                           std::unique_ptr<StreamConnection> stream, OnClosed on_closed,
+                           ConstBytes early_data)
     : loop_(loop),
       socket_(*socket),
       stream_(*stream),
-      splice_(std::move(socket), std::move(stream)),
+      splice_(std::move(socket), std::move(stream), early_data),
       on_closed_(std::move(on_closed)) {
   if (stream_.stream_count() > kFullyBufferedStreamsMax) splice_.use_small_buffers();
   socket_.set_waker([this] { advance(); });

@@ -47,8 +47,10 @@ class StreamBridge {
   // Gets the stream's error if it failed before the socket did. May destroy the bridge.
   using OnClosed = std::function<void(const std::optional<Error>& stream_error)>;
 
+  // `early_data` has already been read from `socket`.
   StreamBridge(io::EventLoop& loop, std::unique_ptr<bridge::Connection> socket,
-               std::unique_ptr<StreamConnection> stream, OnClosed on_closed);
+               std::unique_ptr<StreamConnection> stream, OnClosed on_closed,
+               ConstBytes early_data = {});
   ~StreamBridge() { loop_.remove(alarm_); }
   StreamBridge(const StreamBridge&) = delete;
 

@@ -47,6 +47,7 @@ class StreamConnection final : public Connection {
   bool is_connecting() const override {
     return pipe_->with_state([](State& state) { return state.is_connecting; });
   }
+  bool accepts_early_data() const override { return true; }
   int error() const override {
     return pipe_->with_state([](State& state) { return state.error; });
   }
@@ -67,12 +68,22 @@ void StreamPipe::Queue::push(ConstBytes data) {
   bytes_ += data.size();
 }
 
+ByteVector StreamPipe::Queue::copy_from(std::size_t offset) const {
+  ByteVector out;
+  std::size_t skip = offset_ + offset;
+  for (const ByteVector& chunk : chunks_) {
+    const ConstBytes rest = ConstBytes(chunk).subspan(std::min(skip, chunk.size()));
+    skip -= chunk.size() - rest.size();
+    out.insert(out.end(), rest.begin(), rest.end());
+  }
+  return out;
+}
+
 void StreamPipe::Queue::pop(std::size_t bytes) {
   bytes_ -= bytes;
   offset_ += bytes;
-  if (offset_ < chunks_.front().size()) return;
-  chunks_.pop_front();
-  offset_ = 0;
+  for (; !chunks_.empty() && offset_ >= chunks_.front().size(); chunks_.pop_front())
+    offset_ -= chunks_.front().size();
 }
 
 Connection::IoResult StreamPipe::Queue::read(Bytes out) {

@@ -21,7 +21,9 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
     bool is_full() const { return bytes_ >= kBytesMax; }
     void push(ConstBytes data);
     ConstBytes front() const { return ConstBytes(chunks_.front()).subspan(offset_); }
-    /// Removes the start of front().
+    /// Returns a copy of all but the first `offset` bytes.
+    ByteVector copy_from(std::size_t offset) const;
+    /// Removes the first `bytes`, which must exist.
     void pop(std::size_t bytes);
     /// Moves the start of front() to `out`.
     Connection::IoResult read(Bytes out);

@@ -61,8 +61,8 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   return {};
 }
 
-// The packet of a recovered segment still counts as lost. The sender thus keeps measuring the path's
-// loss, and retransmits whatever the window had no space for.
+// The packet of a recovered segment still counts as lost. The sender thus keeps measuring the
+// path's loss, and retransmits whatever the window had no space for.
 bool Channels::receive_segment(Instant now, Incoming& kcp_stream, const kcp::Segment& segment) {
   if (segment.cmd != kcp::Cmd::kPush) return kcp_stream.handle_segment(segment);
   if (segment.frg != kRepairFrg && !kcp_stream.handle_segment(segment)) return false;

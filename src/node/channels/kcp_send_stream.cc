@@ -59,8 +59,7 @@ std::size_t KcpSendStream::budget_available() const {
 bool KcpSendStream::can_accept(std::size_t bytes) const {
   // As with TCP_NOTSENT_LOWAT, a backlog of requests stays outside, where it can still be shed.
   const std::size_t unsent_max = std::max<std::size_t>(path_window_ / 2, kStreamGuaranteedBytes);
-  if (key_.kind == KcpStreamKind::kRequests && unsent_bytes() >= unsent_max)
-    return false;
+  if (key_.kind == KcpStreamKind::kRequests && unsent_bytes() >= unsent_max) return false;
   return outstanding_ == 0 || outstanding_ + bytes <= window();
 }
 

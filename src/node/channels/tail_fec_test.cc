@@ -119,7 +119,9 @@ TEST_F(TailFecTest, PeerCanHoldOnlyAFewDecodersAndNotForLong) {
     for (int i = 0; i < 20; ++i) {
       ByteVector payload(i == 0 ? 1200 : rng_.below(1600));
       rng_.fill(payload);
-      const auto random = [&](std::uint32_t n) { return static_cast<std::uint32_t>(rng_.below(n)); };
+      const auto random = [&](std::uint32_t n) {
+        return static_cast<std::uint32_t>(rng_.below(n));
+      };
       ByteVector frame(2000);
       Writer w(frame);
       w.u8(0).u16le(0).u16le(1).u16le(2);

@@ -93,6 +93,7 @@ struct StreamId {
 struct StreamOpened {
   std::uint64_t call = 0;
   Result<StreamId, Error> stream;
+  std::size_t early_bytes = 0;  // how much of the offered early data counts as written
 };
 // A peer is opening a stream. Accept or reject it through Node::streams().
 struct StreamIncoming {

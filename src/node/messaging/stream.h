@@ -15,6 +15,8 @@ namespace ginnel::node {
 inline constexpr std::size_t kLegacyStreamsMax = 256;
 // Shared fairly, so that an unresponsive target cannot starve the others.
 inline constexpr std::size_t kPendingOpensMax = 1024;
+// The early data of all pending opens. Further data waits until its stream is accepted.
+inline constexpr std::size_t kEarlyBytesPerNodeMax = std::size_t{8} << 20;
 
 // Unread data of failed streams. Data beyond this is dropped, so the reader gets the error sooner.
 inline constexpr std::size_t kSalvagedBytesMax = std::size_t{96} << 20;
@@ -81,6 +83,7 @@ struct PendingOpen {
   std::optional<StreamId> id;  // set once the request is sent
   std::optional<ListenerSearch> search{};
   std::optional<Id> peer{};  // of the latest attempt
+  ByteVector early_data{};   // kept for another attempt, in case this one is rejected
 };
 
 }  // namespace ginnel::node

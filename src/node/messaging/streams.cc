@@ -56,6 +56,22 @@ bool is_at_legacy_limit(const Session& session) {
          session.messages.channels->outgoing_byte_streams() >= kLegacyStreamsMax;
 }
 
+// Returns the number of bytes that the window has accepted.
+std::size_t send_chunks(Channels& channels, const KcpStreamKey& kcp_stream, ConstBytes data,
+                        const Payload& owner) {
+  const std::size_t total = data.size();
+  while (!data.empty()) {
+    const std::size_t capacity = std::max<std::size_t>(channels.send_capacity(kcp_stream), 1);
+    const ConstBytes chunk = data.first(std::min({data.size(), kStreamChunkBytes, capacity}));
+    const auto sent = owner && owner->size() == chunk.size()
+                          ? channels.send(kcp_stream, 0, {}, owner)
+                          : channels.send(kcp_stream, 0, chunk);
+    if (!sent) break;
+    data = data.subspan(chunk.size());
+  }
+  return total - data.size();
+}
+
 Error would_block() { return {Errc::kWouldBlock, "the stream is not ready", ""}; }
 Error stream_closed_error() { return {Errc::kClosed, "the stream was reset", ""}; }
 
@@ -98,11 +114,47 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
   retry_pending_opens(now);
 }
 
+// A listener that is given up may still accept, so with kAnyAlias two servers could get the data.
+// Other channels than ports may lead to a node of 0.3.
+void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data) {
+  const auto found = pending_opens_.find(call);
+  if (found == pending_opens_.end()) return;
+  PendingOpen& pending = found->second;
+  ByteVector& kept = pending.early_data;
+  if (pending.search || !wire::PortChannel::parse(pending.channel) || offset != kept.size()) return;
+  std::size_t total = 0;
+  for (const auto& [other_call, other] : pending_opens_) total += other.early_data.size();
+  data = data.first(
+      std::min({data.size(), wire::kEarlyBytesMax - kept.size(), kEarlyBytesPerNodeMax - total}));
+  kept.insert(kept.end(), data.begin(), data.end());
+  send_early_data(pending);
+}
+
+void Streams::send_early_data(const PendingOpen& pending) {
+  Channels* const channels = pending.id ? use_channels(*pending.id) : nullptr;
+  if (!channels) return;
+  Stream& stream = streams_.at(*pending.id);
+  if (stream.peer_read) return;  // a refusal has overtaken the acceptance
+  const ConstBytes unsent =
+      ConstBytes(pending.early_data).subspan(static_cast<std::size_t>(stream.bytes_written));
+  stream.bytes_written +=
+      send_chunks(*channels, outgoing_key(*pending.id, stream.channel), unsent, nullptr);
+}
+
+// Compatibility with 0.3: it gets KCP's own first window.
+void Streams::open_outgoing(Session& session, const StreamId& id, const std::string& channel) {
+  const bool is_current = session.hello.negotiated().is_current();
+  session.messages.channels->open_stream(
+      outgoing_key(id, channel), is_current ? kFirstWindowSegments : kcp::kRemoteWindowInitial);
+}
+
 void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) {
   const auto it = pending_opens_.find(call);
   if (!result && it->second.id) retire(*it->second.id);
+  const auto early_bytes = static_cast<std::size_t>(
+      result && !result->is_local ? streams_.at(*result).bytes_written : 0);
   pending_opens_.erase(it);
-  emit(StreamOpened{call, std::move(result)});
+  emit(StreamOpened{call, std::move(result), early_bytes});
 }
 
 void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
@@ -199,8 +251,9 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   if (auto error = check_port_version(*session, pending.channel)) return error;
   if (!has_capacity(*session, pending.channel)) return limit_error(*session, pending.channel);
   pending.id = StreamId{*peer, true, ids_.allocate()};
-  session->messages.channels->open_stream(outgoing_key(*pending.id, pending.channel));
+  open_outgoing(*session, *pending.id, pending.channel);
   add(*pending.id, pending.channel);
+  send_early_data(pending);
   return std::nullopt;
 }
 
@@ -314,7 +367,7 @@ bool Streams::accept(const StreamId& id) {
     reject(id, Code::kRejected);
     return false;
   }
-  channels->open_stream(outgoing_key(id, it->second.channel));
+  open_outgoing(*find(id.peer), id, it->second.channel);
   return true;
 }
 
@@ -376,19 +429,10 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
     subscriptions_.selector().handle_answer(find(id.peer)->last_received.value_or(Instant()),
                                             {KcpStreamKind::kStream, stream.channel}, id.peer);
   }
-  const std::size_t total = data.size();
-  while (!data.empty()) {
-    const std::size_t capacity = std::max<std::size_t>(channels->send_capacity(kcp_stream), 1);
-    const ConstBytes chunk = data.first(std::min({data.size(), kStreamChunkBytes, capacity}));
-    const auto sent = owner && owner->size() == chunk.size()
-                          ? channels->send(kcp_stream, 0, {}, owner)
-                          : channels->send(kcp_stream, 0, chunk);
-    if (!sent) break;
-    data = data.subspan(chunk.size());
-  }
-  if (total > 0 && data.size() == total) return Fail(would_block());
-  stream.bytes_written += total - data.size();
-  return total - data.size();
+  const std::size_t accepted = send_chunks(*channels, kcp_stream, data, owner);
+  if (accepted == 0 && !data.empty()) return Fail(would_block());
+  stream.bytes_written += accepted;
+  return accepted;
 }
 
 Result<ByteVector, Error> Streams::take(const StreamId& id) {
@@ -641,6 +685,9 @@ void Streams::fail_all(const Session& session, const Error& reason) {
       fail_stream(id, stream, reason);
     } else if (pending->second.search) {
       fail_attempt(pending->first, reason);
+    } else if (stream.bytes_written > 0) {
+      // The peer may have passed the early data to its server, which must not get it twice.
+      complete_open(pending->first, Fail(reason));
     } else {
       pending->second.id.reset();
       retire(id);

@@ -30,6 +30,10 @@ class Streams : Component {
   // kWouldBlock, kLimit, kUsage, kDenied (ACL), kHubUnreachable. For `avoided`, see ListenerSearch.
   void open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
             Nanoseconds timeout, std::set<Id> avoided = {});
+  // Offers the data at `offset` of a stream to a port while it is being opened, so that it need not
+  // wait for the acceptance. Any of it may be ignored, and all of it is for kAnyAlias. The caller
+  // keeps it, and later writes what follows StreamOpened::early_bytes.
+  void offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data);
   void cancel(std::uint64_t call);
   // StreamIncoming is emitted only for subscribed channels.
   void subscribe(std::string_view channel);
@@ -84,7 +88,7 @@ class Streams : Component {
   void handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming);
   void handle_reset(Session& session, const wire::StreamReset& message);
   // Fails the streams of a peer that restarted or timed out. Pending opens are retried until their
-  // deadline.
+  // deadline, unless they have sent early data.
   void fail_all(const Session& session, const Error& reason);
   // Ends the opens that wait for a peer whose process has died. Call it after fail_all().
   void fail_opens_to(const Id& peer, const Error& reason);
@@ -107,6 +111,8 @@ class Streams : Component {
   Error limit_error(const Session& session, const std::string& channel) const;
   void add(const StreamId& id, const std::string& channel);
   Channels* use_channels(const StreamId& id);
+  void open_outgoing(Session& session, const StreamId& id, const std::string& channel);
+  void send_early_data(const PendingOpen& pending);
   void send_fin(const StreamId& id, Stream& stream);
   void handle_data(const StreamId& id);
   void handle_writable(const Channels& channels, const StreamId& id);

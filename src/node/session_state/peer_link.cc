@@ -65,8 +65,9 @@ void PeerLink::set_overhead_max(double ratio) {
   if (sender_) sender_->set_redundancy_ratio(ratio);
 }
 
-// FEC trades bytes for a round trip. That does not pay if the round trip is short, or if the path is
-// so slow that the repairs would delay what follows. Against a full queue, it would add to the loss.
+// FEC trades bytes for a round trip. That does not pay if the round trip is short, or if the path
+// is so slow that the repairs would delay what follows. Against a full queue, it would add to the
+// loss.
 double PeerLink::tail_fec_loss() const {
   if (!allows_tail_fec_ || !is_peer_current_ || overhead_max_ <= 0) return 0;
   const congestion::PathStats path = path_.stats();

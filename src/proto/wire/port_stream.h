@@ -6,6 +6,9 @@
 
 namespace ginnel::wire {
 
+// What the opener may send before the stream is accepted. The rest waits.
+inline constexpr std::size_t kEarlyBytesMax = std::size_t{128} << 10;
+
 // The first byte from the accepting side.
 enum class PortStatus : std::uint8_t {
   kConnected = 0,

@@ -36,6 +36,8 @@ class Connection {
   virtual void limit_unsent(std::size_t) {}
 
   virtual bool is_connecting() const = 0;
+  /// Whether write() and shutdown_write() work while it is connecting.
+  virtual bool accepts_early_data() const { return false; }
   /// The errno value with which the connection failed, or 0.
   virtual int error() const = 0;
   /// Whether the kernel holds data or an end of file for read().

@@ -23,7 +23,7 @@ Splice::Direction::Direction(Connection& source, Connection& target, ConstBytes 
       framing_(framing),
       kept_(to_vector(pending)),
       pending_(kept_) {
-  GINNEL_ASSERT(pending.size() <= kBufferBytes);
+  GINNEL_ASSERT(pending.size() <= 2 * kBufferBytes);
 }
 
 Connection::IoResult Splice::Direction::fill(Bytes buffer) {
@@ -40,7 +40,8 @@ Connection::IoResult Splice::Direction::fill(Bytes buffer) {
 
 Splice::Step Splice::Direction::copy(Bytes buffer) {
   using Status = Connection::Status;
-  if (has_ended_ || source_.is_connecting() || target_.is_connecting()) return Step::kBlocked;
+  if (has_ended_ || source_.is_connecting()) return Step::kBlocked;
+  if (target_.is_connecting() && !target_.accepts_early_data()) return Step::kBlocked;
   if (pending_.empty()) {
     const auto [status, size] = fill(buffer);
     if (status == Status::kWouldBlock) return Step::kBlocked;

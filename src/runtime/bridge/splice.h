@@ -19,7 +19,7 @@ class Splice {
   /// its length as a 32-bit big-endian number, and a length of zero marks an orderly end.
   enum class Framing : std::uint8_t { kNone, kLengthPrefix };
 
-  /// `early_data`, at most kBufferBytes, has already been read from `client`.
+  /// `early_data`, at most twice kBufferBytes, has already been read from `client`.
   Splice(std::unique_ptr<Connection> client, std::unique_ptr<Connection> server,
          ConstBytes early_data = {}, Framing framing = Framing::kNone);
 
