@@ -32,12 +32,16 @@ kcp::Sn read_sn(Reader& in) {
 }
 
 void inject(Instant now, Channels& to, Reader& in) {
-  const kcp::Segment segment{.conv = kcp::Conv(in.u8() % 8u),
-                             .cmd = static_cast<kcp::Cmd>(81 + in.u8() % 4),
+  const kcp::Conv conv(in.u8() % 8u);
+  const std::uint8_t kind = in.u8();
+  const kcp::Segment segment{.conv = conv,
+                             .cmd = static_cast<kcp::Cmd>(81 + kind % 4),
+                             .frg = static_cast<std::uint8_t>(kind >> 6),
                              .wnd = in.u8(),
                              .sn = read_sn(in),
                              .una = read_sn(in)};
-  const ConstBytes payload = in.take(in.u8());
+  ByteVector payload = to_vector(in.take(in.u8()));
+  if (segment.frg != 0) payload.resize(payload.size() + 1000);  // FEC ignores small segments
   ByteVector body(Channels::kEpochBytes + kcp::kHeaderBytes + payload.size());
   Writer w(body);
   kcp::write_header(w.zeros(Channels::kEpochBytes), segment, payload.size());
@@ -82,8 +86,11 @@ void run(Reader& in, MemoryBudget& budget) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   Reader in(std::as_bytes(std::span(data, size)));
-  MemoryBudget budget(kChannelWindowBytes, 0);
+  WindowBudget windows(2 * kWindowBytesMax);
+  const SharedBuffers shared{windows};
+  MemoryBudget budget(kChannelWindowBytes, 0, &shared);
   run(in, budget);
+  GINNEL_ASSERT(windows.used() == 0);
   GINNEL_ASSERT(budget.used() == 0);
   GINNEL_ASSERT(budget.window_available() == kWindowBytesMax);
   return 0;

@@ -94,6 +94,28 @@ TEST_F(TailFecTest, RecoversMostFlightsAndNeverCorruptsOne) {
   EXPECT_GE(complete, kFlights * 9 / 10);  // about one in seven without FEC
 }
 
+// The bytes follow from the formulas in docs/protocol.md.
+TEST_F(TailFecTest, DecodesARepairAsSpecified) {
+  const ByteVector first(1000, std::byte{0x11});
+  ByteVector sum(1000, std::byte{0x58});
+  std::fill_n(sum.begin(), 3, std::byte{0xe7});
+  const kcp::Segment repair{.conv = kcp::Conv(1),
+                            .frg = 2,
+                            .wnd = 0x3ff8,
+                            .ts = kcp::Timestamp(7),
+                            .sn = kcp::Sn(0x1000006),
+                            .una = kcp::Sn(2),
+                            .payload = sum};
+  TailFec fec(receiver_.windows);
+  fec.handle_segment(now_,
+                     {.conv = repair.conv, .frg = 1, .sn = kcp::Sn(0x1000005), .payload = first});
+  fec.handle_segment(now_, repair);
+  const auto recovered = fec.poll_recovered(repair);
+  ASSERT_TRUE(recovered);
+  EXPECT_EQ(recovered->sn.value(), 0x1000006u);
+  EXPECT_EQ(to_vector(recovered->payload), ByteVector(3, std::byte{0x22}));
+}
+
 TEST_F(TailFecTest, SendsNoRepairsWhereTheyDoNotPay) {
   const auto repairs = [&](std::uint64_t id, std::size_t size, const TailFecPolicy& policy) {
     write(id, size);
