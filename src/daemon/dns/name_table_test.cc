@@ -149,20 +149,18 @@ TEST(NameTable, WildcardAnswersOnlyBelowTheClosestEncloser) {
   sources.settings.records = {{"*.example", wild},
                               {"host1.example", own},
                               {"ssh.tcp.host2.example", own},
-                              {"*.deep.er.example", own},
-                              {"*.internal", wild}};
+                              {"*.deep.er.example", own}};
   sources.settings.split["subdel.example"] = {*Endpoint::parse("10.1.0.2:53")};
   const NameTable names("home", sources);
-  for (const char* name : {"host3.example", "foo.bar.example", "*.example", "a.internal"})
+  for (const char* name : {"host3.example", "foo.bar.example", "*.example"})
     EXPECT_EQ(names.lookup(name).value().addresses, wild) << name;
   for (const char* name : {"host1.example", "a.b.deep.er.example"})
     EXPECT_EQ(names.lookup(name).value().addresses, own) << name;
   for (const char* name :
        {"example", "notexample", "a.host1.example", "host2.example", "telnet.tcp.host2.example",
         "subdel.example", "host.subdel.example", "ghost.*.example", "deep.er.example",
-        "a.er.example", "hub.example", "bob.other.ginnel.internal"})
+        "a.er.example", "hub.example"})
     EXPECT_FALSE(names.lookup(name)) << name;
-  EXPECT_EQ(names.lookup("bob.home.ginnel.internal")->rcode, dns::Rcode::kNxDomain);
   EXPECT_EQ(names.addresses("Host3.Example."), wild);
   EXPECT_FALSE(names.lookup("1.0.1.10.in-addr.arpa"));
 }

@@ -143,8 +143,8 @@ TEST_F(MixedReleases, OwnerSelectorsNeedTheLevel) {
 // 0.3 would drop the whole policy, and keep enforcing the previous rules.
 TEST_F(MixedReleases, DnsWildcardsNeedTheLevel) {
   watch_limit_ = 0;
-  const records::Policy record{.dns = {.records = {{"*.example", {Address::v4(10, 1, 0, 8)}}}}};
-  const records::Policy alias{.dns = {.aliases = {{"*.example", "bob"}}}};
+  const records::Policy record{.dns = {.records = {{"*.a.example", {Address::v4(10, 1, 0, 8)}}}}};
+  const records::Policy alias{.dns = {.aliases = {{"*.a.example", "bob"}}}};
   EXPECT_EQ(admin().apply_policy(now(), record, 0s).error().code, Errc::kVersion);
   EXPECT_EQ(admin().apply_policy(now(), alias, 60s).error().code, Errc::kVersion);
   raise_level();

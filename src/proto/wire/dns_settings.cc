@@ -12,7 +12,6 @@ namespace ginnel::wire {
 namespace {
 
 constexpr std::size_t kDnsNameBytesMax = 253;  // RFC 1035 section 2.3.4
-constexpr std::string_view kNetworksDomain = "ginnel.internal";
 
 void write_dns(Writer& w, const std::string& name) { write_text8(w, name); }
 void write_dns(Writer& w, const Address& address) { w.put(bytes_of(address.bytes)); }
@@ -74,8 +73,11 @@ std::string dns_name_problem(const std::string& name) {
   if (labels.find('*') != labels.npos) return "write a wildcard as *.DOMAIN";
   if (name.size() > kDnsNameBytesMax || !has_valid_labels(labels)) return "not a valid host name";
   if (is_in_domain(name, "localhost")) return "localhost is reserved";
+  // "app" is relative to the network's domain, but "*.app" would capture a top-level domain.
+  if (is_wildcard(name) && !is_absolute_name(labels))
+    return "a wildcard needs a full domain, as in *.apps.example.com";
   // This also protects the names of other networks on the same host.
-  if (is_in_domain(name, kNetworksDomain))
+  if (is_in_domain(name, "ginnel.internal"))
     return "write names in the network's domain without that domain";
   return "";
 }
@@ -123,7 +125,7 @@ std::string dns_table_problem(const DnsSettings& settings, const DnsSettings::By
 // like a delegation.
 bool dns_name_exists(const DnsSettings& settings, std::string_view name) {
   const auto is_within = [&](const auto& entry) { return is_in_domain(entry.first, name); };
-  return name == kNetworksDomain || std::ranges::any_of(settings.records, is_within) ||
+  return std::ranges::any_of(settings.records, is_within) ||
          std::ranges::any_of(settings.aliases, is_within) ||
          std::ranges::any_of(settings.split, is_within);
 }
