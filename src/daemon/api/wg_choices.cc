@@ -54,6 +54,15 @@ Result<void, Error> check_outside_tunnel(const doc::WgExportRequest& request,
   return {};
 }
 
+// wg-quick keeps the tunnel's own packets out of the tunnel only for a default route.
+void note_routing_loop(const std::vector<Prefix>& allowed_ips, doc::WgExport& settings) {
+  const auto gateway = Endpoint::parse(settings.node.endpoint);
+  if (!gateway || std::ranges::any_of(allowed_ips, is_exit)) return;
+  if (!any_covers(allowed_ips, Prefix::host(gateway->address))) return;
+  settings.notes.push_back("the allowed IPs contain the gateway's address, so with wg-quick on "
+                           "Linux, add a route to " + gateway->address.text() + " outside the tunnel");
+}
+
 // A client tries its servers in order. The entries after them are search domains.
 void add_fallback_resolvers(const std::vector<Address>& resolvers, std::vector<std::string>& dns) {
   auto at = std::ranges::find_if(dns, [](const std::string& x) { return !Address::parse(x); });
@@ -111,6 +120,7 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
           "--fallback-dns IP or --no-dns avoids that");
     }
   }
+  note_routing_loop(out.allowed_ips, settings);
   out.has_dns = !settings.dns.empty();
   // Too many ranges would make the record invalid, and the choices would be lost with it.
   if (out.allowed_ips.size() > records::WgProfile::kRangesMax) out.allowed_ips.clear();

@@ -77,6 +77,15 @@ TEST(WgChoices, NoExitIsNotSilentlyOverriddenByThePolicy) {
   EXPECT_FALSE(apply_choices(request, {}, settings));
 }
 
+TEST(WgChoices, GatewayInsideItsOwnTunnelIsPointedOut) {
+  for (const bool uses_exit : {false, true}) {
+    doc::WgExport settings = offered_settings(uses_exit);
+    settings.node.endpoint = "192.168.7.1:7700";
+    ASSERT_TRUE(apply_choices({}, {.uses_dns = false}, settings));
+    EXPECT_EQ(settings.notes.size(), uses_exit ? 0u : 1u);
+  }
+}
+
 TEST(WgChoices, MissingFallbackIsPointedOutAndNotFilledIn) {
   doc::WgExport settings = offered_settings(false);
   ASSERT_TRUE(apply_choices({}, {}, settings));
