@@ -59,8 +59,10 @@ void note_routing_loop(const std::vector<Prefix>& allowed_ips, doc::WgExport& se
   const auto gateway = Endpoint::parse(settings.node.endpoint);
   if (!gateway || std::ranges::any_of(allowed_ips, is_exit)) return;
   if (!any_covers(allowed_ips, Prefix::host(gateway->address))) return;
-  settings.notes.push_back("the allowed IPs contain the gateway's address, so with wg-quick on "
-                           "Linux, add a route to " + gateway->address.text() + " outside the tunnel");
+  settings.notes.push_back(
+      "the allowed IPs contain the gateway's address, so with wg-quick on "
+      "Linux, add a route to " +
+      gateway->address.text() + " outside the tunnel");
 }
 
 // A client tries its servers in order. The entries after them are search domains.

@@ -299,7 +299,7 @@ WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& comp
     if (settings && !settings->node.endpoint.empty()) return *settings;
   }
   return Fail(Error{Errc::kUnreachable, "the gateway " + name + " sent no valid response",
-                    "retry when it is online"});
+                    "retry when it is online, or choose another with --via"});
 }
 
 // Changes nothing, but only admins need to know this node's routes.

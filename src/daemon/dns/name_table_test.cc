@@ -156,10 +156,9 @@ TEST(NameTable, WildcardAnswersOnlyBelowTheClosestEncloser) {
     EXPECT_EQ(names.lookup(name).value().addresses, wild) << name;
   for (const char* name : {"host1.example", "a.b.deep.er.example"})
     EXPECT_EQ(names.lookup(name).value().addresses, own) << name;
-  for (const char* name :
-       {"example", "notexample", "a.host1.example", "host2.example", "telnet.tcp.host2.example",
-        "subdel.example", "host.subdel.example", "ghost.*.example", "deep.er.example",
-        "a.er.example", "hub.example"})
+  for (const char* name : {"example", "notexample", "a.host1.example", "host2.example",
+                           "telnet.tcp.host2.example", "subdel.example", "host.subdel.example",
+                           "ghost.*.example", "deep.er.example", "a.er.example", "hub.example"})
     EXPECT_FALSE(names.lookup(name)) << name;
   EXPECT_EQ(names.addresses("Host3.Example."), wild);
   EXPECT_FALSE(names.lookup("1.0.1.10.in-addr.arpa"));
