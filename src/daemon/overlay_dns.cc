@@ -166,10 +166,11 @@ bool OverlayDns::may_forward(const Address& client, const Endpoint& resolver) co
 // A client to which the policy assigns another exit node resolves public names there, or nowhere.
 std::optional<std::vector<Endpoint>> OverlayDns::exit_resolvers(const Address& client) const {
   const node::Node& node = engine_.node();
+  if (!node::has_full_tunnel(node, client)) return std::nullopt;
+  if (node.access().network().denies_all()) return std::vector<Endpoint>();  // its exit is unknown
   const node::ClientRoutes* own = node.routes().routes_of(client);
   if (!own || !own->has_exit_rule() || std::ranges::any_of(own->settings().via_gateway, is_exit))
     return std::nullopt;
-  if (!node::has_full_tunnel(node, client)) return std::nullopt;
   std::vector<Endpoint> out;
   for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
     const auto route = own->table().ranges().find(all);

@@ -149,7 +149,9 @@ std::optional<std::string> store_profile(node::Node& node, const records::WgClie
   profile.gateway = client.gateway;
   const auto stored = node.admin().set_wg_profile(io::now(), profile);
   if (stored) return std::nullopt;
-  return consequence + stored.error().text;
+  if (std::ranges::none_of(profile.allowed_ips, is_exit)) return consequence + stored.error().text;
+  return "export the client again, or its DNS queries may bypass the exit node: " +
+         stored.error().text;
 }
 
 // The client as the policy will see it once it is signed.
@@ -160,6 +162,11 @@ acl::Principal future_principal(const node::WgClientOptions& client,
   acl::Principal out{.name = client.name, .owner = client.tenure.owner.value_or("")};
   for (const wire::Tag& tag : client.tags) out.tags.emplace_back(tag.key, tag.value);
   return out;
+}
+
+acl::NetworkPolicy without_exit_nodes(acl::NetworkPolicy policy) {
+  for (acl::RouteAssignment& route : policy.routes) std::erase_if(route.ranges, is_exit);
+  return policy;
 }
 
 // Adds the routes that the policy assigns to the client to those of its gateway.
@@ -196,8 +203,16 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
   const auto choices = merge_choices(call.request, inherited_choices(previous, client.gateway));
   if (!choices) return responder.fail(choices.error());
 
-  const std::vector<Prefix> assigned = node::assigned_ranges(
-      node, node.access().network().policy(), future_principal(client, previous), client.gateway);
+  const auto ranges_under = [&](const acl::NetworkPolicy& policy) {
+    return node::assigned_ranges(node, policy, future_principal(client, previous), client.gateway);
+  };
+  const acl::NetworkPolicy& policy = node.access().network().policy();
+  std::vector<Prefix> assigned = ranges_under(policy);
+  // The gateway sends a client's queries to its exit node only if the profile has a default route.
+  // Without a profile, they would bypass the exit node.
+  const bool omits_exit =
+      std::ranges::any_of(assigned, is_exit) && !node.admin().stores_wg_profiles();
+  if (omits_exit) assigned = ranges_under(without_exit_nodes(policy));
   doc::WgExportRequest request = request_for_gateway(call.request, *choices);
   // With an exit node from the policy, the gateway needs none of its own.
   if (std::ranges::any_of(assigned, is_exit) && !node::is_previous_release(node, client.gateway))
@@ -210,6 +225,11 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
       settings->notes.emplace_back(
           "the client's previous settings were not stored, so repeat the command with any that it "
           "needs, such as --exit");
+    }
+    if (omits_exit) {
+      settings->notes.emplace_back(
+          "this export lacks the exit node that the policy assigns; run `ginnel level --raise`, "
+          "and export the client again");
     }
     if (!node::is_previous_release(daemon_.node(), client.gateway)) {
       add_assigned_ranges(assigned, settings->allowed_ips);
