@@ -16,11 +16,12 @@ bool ClientRoutes::configure(Settings settings) {
 // gateway's exit node.
 const RouteTable::Route* ClientRoutes::find(const RouteTable& gateway,
                                             const Address& remote) const {
-  static const RouteTable::Route kMissingExit{kAllIpv4, {}};
+  static const RouteTable::Route kMissingRouter{kAllIpv4, {}};
   const RouteTable::Route* own = table_.find_range(remote);
   const RouteTable::Route* shared = gateway.find(remote);
   if (own && !is_exit(own->first)) return own->second.all.empty() ? shared : own;
-  if (!has_exit_rule() || (shared && !is_exit(shared->first))) return shared;
+  if (shared && !is_exit(shared->first)) return shared;
+  if (!shared && !has_exit_rule()) return nullptr;
 
   const Prefix host = Prefix::host(remote);
   const auto is_subnet_of_host = [&](const Prefix& range) {
@@ -28,9 +29,13 @@ const RouteTable::Route* ClientRoutes::find(const RouteTable& gateway,
   };
   if (std::ranges::any_of(settings_.policy.advertised, is_subnet_of_host)) return nullptr;
   if (any_covers(settings_.via_gateway, host)) return nullptr;
+  // After a restart, a gateway can have its clients back before it knows an office's router. An
+  // exit node must not get the office's packets meanwhile.
+  if (std::ranges::any_of(table_.pending_subnets(), is_subnet_of_host)) return &kMissingRouter;
+  if (!has_exit_rule()) return shared;
   // Like a node, the client gets no internet access rather than that of an exit node which the
   // policy has not chosen.
-  return own ? own : &kMissingExit;
+  return own ? own : &kMissingRouter;
 }
 
 std::vector<Prefix> ClientRoutes::scope() const {

@@ -21,6 +21,29 @@ directory::Key router_key(const AcceptRule& rule) {
   return is_tag ? directory::tag_key(rule.via) : directory::name_key(rule.via);
 }
 
+// The ranges that a rule would accept, judging by the certificate in the record. No pin confirms
+// that certificate, so a rule that selects by name or tag needs an explicit range.
+std::vector<Prefix> expected_ranges(const TrustStore& trust, const std::vector<AcceptRule>& rules,
+                                    const Id& id, const records::RecordPtr& record) {
+  std::optional<PeerRecord> router;
+  const auto would_select = [&](const AcceptRule& rule) {
+    if (const auto via = Id::parse(rule.via)) return *via == id;
+    if (!rule.range) return false;
+    if (!router)
+      router =
+          trust.describe(*records::parse_certificate(record->as<records::Routes>().certificate));
+    return router->name == rule.via || has_tag(router->tags, rule.via);
+  };
+  std::vector<Prefix> out;
+  for (const Prefix& range : advertisement_in(record).routes) {
+    const auto would_accept = [&](const AcceptRule& rule) {
+      return rule.applies_to(range) && would_select(rule);
+    };
+    if (std::ranges::any_of(rules, would_accept)) out.push_back(range);
+  }
+  return out;
+}
+
 }  // namespace
 
 void RouteManager::set_policy(Instant now, RoutePolicy policy) {
@@ -214,7 +237,11 @@ void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
 // reconciliation, and is evaluated if it enters the directory.
 void RouteManager::load_advertisement(const Id& id) {
   const auto matters = [&](const records::RecordPtr& record) {
-    return id == self_.id || directory_.find(id) || !expected_subnets(id, record).empty();
+    const auto expects = [&](const ClientRoutes& routes) {
+      return !expected_ranges(trust_, routes.settings().policy.accept, id, record).empty();
+    };
+    return id == self_.id || directory_.find(id) || !expected_subnets(id, record).empty() ||
+           std::ranges::any_of(client_routes_, expects);
   };
   if (const auto before = advertisements_.extract(id); before && matters(before.mapped()))
     stale_.insert(id);
@@ -405,11 +432,11 @@ ClientRoutes::Settings RouteManager::client_settings(const Id& gateway,
 
 void RouteManager::update_router(const Id& id) {
   const PeerRecord* router = nullptr;
-  std::vector<Prefix> pending;
+  bool is_pending = false;
   const auto found = advertisements_.find(id);
   if (found != advertisements_.end() && id != self_.id) {
     if (!admission_->verify(id) || !directory_.find(id)) {
-      pending = expected_subnets(id, found->second);
+      is_pending = true;
     } else if (admission_->is_allowed(id)) {
       router = &directory_.find(id)->record;
     }
@@ -418,11 +445,16 @@ void RouteManager::update_router(const Id& id) {
     return router ? evaluate_routes(policy, *router) : std::vector<RouteEntry>();
   };
   table_.set_entries(id, entries_under(applied_));
-  table_.set_pending_subnets(id, std::move(pending));
+  table_.set_pending_subnets(
+      id, is_pending ? expected_subnets(id, found->second) : std::vector<Prefix>());
   for (ClientRoutes& routes : client_routes_) {
     std::vector<RouteEntry> entries = entries_under(routes.settings().policy);
     std::erase_if(entries, [](const RouteEntry& entry) { return !entry.is_accepted; });
     routes.table().set_entries(id, entries);
+    std::vector<Prefix> pending;
+    if (is_pending)
+      pending = expected_ranges(trust_, routes.settings().policy.accept, id, found->second);
+    routes.table().set_pending_subnets(id, std::move(pending));
   }
 }
 
@@ -438,27 +470,11 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy,
   return out;
 }
 
-// The subnets that a rule would accept, judging by the certificate in the record. No pin confirms
-// that certificate, so a rule that selects by name or tag needs an explicit range.
 std::vector<Prefix> RouteManager::expected_subnets(const Id& id,
                                                    const records::RecordPtr& record) const {
-  std::optional<PeerRecord> router;
-  const auto would_select = [&](const AcceptRule& rule) {
-    if (const auto via = Id::parse(rule.via)) return *via == id;
-    if (!rule.range) return false;
-    if (!router)
-      router =
-          trust_.describe(*records::parse_certificate(record->as<records::Routes>().certificate));
-    return router->name == rule.via || has_tag(router->tags, rule.via);
-  };
-  std::vector<Prefix> out;
-  for (const Prefix& range : advertisement_in(record).routes) {
-    const auto would_accept = [&](const AcceptRule& rule) {
-      return rule.applies_to(range) && would_select(rule);
-    };
-    if (is_exit(range) || applied_.find_conflict(range)) continue;
-    if (std::ranges::any_of(policy_.accept, would_accept)) out.push_back(range);
-  }
+  std::vector<Prefix> out = expected_ranges(trust_, policy_.accept, id, record);
+  std::erase_if(
+      out, [&](const Prefix& range) { return is_exit(range) || applied_.find_conflict(range); });
   return out;
 }
 

@@ -343,6 +343,18 @@ TEST_F(PolicyRoutes, VerdictNamesARangeThatARoutersOwnOneHides) {
   EXPECT_TRUE(verdict("paris", "192.168.7.9").is_reachable());
 }
 
+TEST(ClientRoutes, SubnetOfAnUnknownRouterDoesNotGoToAnExitNode) {
+  const Id exit, office;
+  RouteTable gateway;
+  gateway.set_entries(exit, {{kAllIpv4, exit, true, {}}});
+  gateway.commit([](const Id&) { return true; });
+  ClientRoutes own;
+  own.configure({.policy = {.accept = {{kParis, "paris"}}}, .via_gateway = {}});
+  own.table().set_pending_subnets(office, {kParis});
+  EXPECT_TRUE(own.find(gateway, host_at("192.168.7.9"))->second.all.empty());
+  EXPECT_FALSE(own.find(gateway, host_at("192.0.2.1"))->second.all.empty());
+}
+
 TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
   advertised_ = {{"paris", {kParis}}, {"rome", {kRome}}};
   for (const auto& via : {selectors_of({"paris", "rome"}), selectors_of({"role=router"})}) {
