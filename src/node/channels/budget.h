@@ -203,6 +203,13 @@ class PeerBudget {
                   node_budget_.window_available(window_charge()));
     return receive_growth(0) + in_quota;
   }
+  // The peer's streams are under pressure while less than this is available. It is half of the
+  // quota, which on a small server falls with what the others take from the WindowBudget.
+  std::size_t window_pressure_threshold() const {
+    const SharedBuffers* const shared = node_budget_.shared();
+    if (!shared) return kPeerWindowBytes / 2;
+    return std::min(kPeerWindowBytes, shared->windows.fair_share(window_charge())) / 2;
+  }
 
   // Each asks for a window of `bytes` more than the base size, for the next one or two
   // kGrantReviewIntervals.

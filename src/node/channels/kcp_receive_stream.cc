@@ -118,7 +118,7 @@ bool KcpReceiveStream<Decoder>::charge_message() {
   const std::size_t size = decoder_.message_size();
   const bool is_chunk = is_byte_stream_ && size <= wire::kMessageHeaderBytes + kStreamChunkBytes;
   if (is_ready()) {
-    const bool has_room = size + kPeerWindowBytes / 2 <= budget_.window_available();
+    const bool has_room = size + budget_.window_pressure_threshold() <= budget_.window_available();
     if (size < kDecodeAheadBytesMin || size > kChannelWindowMax || !has_room) return false;
     budget_.charge_window(size);
   } else if (is_chunk) {
@@ -176,7 +176,7 @@ std::size_t KcpReceiveStream<Decoder>::backlog_bytes() const {
 
 template <class Decoder>
 std::size_t KcpReceiveStream<Decoder>::path_window() const {
-  const std::size_t own = stored_cost_ + ready_bytes_ + charge_.bytes;
+  const std::size_t own = backlog_bytes() + stored_cost_ - in_order_cost_;
   return kChannelWindowMax + std::min<std::size_t>(growth_, budget_.receive_growth(own));
 }
 
@@ -188,7 +188,8 @@ std::size_t KcpReceiveStream<Decoder>::buffer_limit() const {
   const std::size_t backlog = backlog_bytes();
   const std::size_t out_of_order = stored_cost_ - in_order_cost_;
   const std::size_t share = available + backlog + out_of_order;
-  if (share < kPeerWindowBytes / 2 && backlog >= kStreamBacklogBytes) return kStreamBacklogBytes;
+  if (backlog >= kStreamBacklogBytes && share < budget_.window_pressure_threshold())
+    return kStreamBacklogBytes;
   const std::size_t max_bytes = std::max(path_window(), out_of_order > 0 ? kLossyWindowMax : 0);
   return std::min({share, max_bytes, std::size_t{window_max_}});
 }

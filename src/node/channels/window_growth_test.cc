@@ -95,6 +95,15 @@ TEST(WindowGrowth, UnreadStreamKeepsItsBaseWindow) {
   EXPECT_EQ(sender.windows.used(), 0u);
 }
 
+TEST(WindowGrowth, GrantsOfOthersDoNotPutAPeerUnderPressure) {
+  GrowingNode sender(kSmallServerBytes), receiver(kSmallServerBytes);
+  WindowGrant link_repair(&receiver.windows);
+  link_repair.set(kSmallServerBytes / 3 * 2);
+  LongPath path(sender.budget, receiver.budget);
+  for (int i = 0; i < 5; ++i) path.run_round_trip(false);
+  EXPECT_GT(receiver.budget.window_bytes(), kChannelWindowMax / 2);
+}
+
 // Three base windows leave a quarter of the peer's quota, however large the windows had grown.
 TEST(WindowGrowth, PausedFastStreamsLeaveTheQuotaToOthers) {
   GrowingNode sender(256 << 20), receiver(256 << 20);
