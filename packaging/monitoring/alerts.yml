@@ -86,12 +86,14 @@ groups:
           description: >-
             Run `ginnel nodes` on a hub for details, and `ginnel status` on one of these nodes for a suggested fix:
             {{ range printf "topk(5, count by (node, code) (ginnel_node_problems{job=%q,subject=%q}))" $labels.job $labels.subject | query }}{{ .Labels.node }} ({{ .Labels.code }}) {{ end }}
+      # Warnings yield only to errors that fire. Otherwise a brief error every few minutes, which a
+      # member can invent, would silence them without raising any alert.
       # As a warning, E_NO_ROUTER is a hub's summary of the reports that raise GinnelNodeUnhealthy.
       - alert: GinnelDegraded
         expr: >-
           count by (job, subject) (ginnel_health_problems{severity="warning",code!="E_NO_ROUTER"})
-          unless on (job, subject) ginnel_health_problems{severity="error"}
-          unless on (job, subject) ginnel_node_problems{severity="error"}
+          unless on (job, subject) ALERTS{alertname="GinnelUnhealthy",alertstate="firing"}
+          unless on (job, subject) ALERTS{alertname="GinnelNodeUnhealthy",alertstate="firing"}
           unless on (job, subject) subject:ginnel_hub_down:count
         for: 10m
         labels: {severity: warning}
@@ -100,7 +102,7 @@ groups:
         expr: >-
           count by (job, subject) (ginnel_node_problems{severity="warning"})
           unless on (job, subject) ginnel_health_problems
-          unless on (job, subject) ginnel_node_problems{severity="error"}
+          unless on (job, subject) ALERTS{alertname="GinnelNodeUnhealthy",alertstate="firing"}
           unless on (job, subject) subject:ginnel_hub_down:count
         for: 10m
         labels: {severity: warning}
