@@ -694,7 +694,7 @@ void Daemon::add_route_problems(DaemonInfo& info) const {
 // An office's resolver is not at fault if the route to it has failed.
 void Daemon::add_resolver_problems(DaemonInfo& info) const {
   const auto outage_for = [&](const ResolverProblem& problem) {
-    return problem.resolver ? route_coverage_.subject_for(Prefix::host(*problem.resolver)) : "";
+    return problem.resolver ? route_coverage_.subject_for(node(), *problem.resolver) : "";
   };
   for (const ResolverProblem& problem : overlay_dns_.split_problems()) {
     info.shared_problems.push_back(

@@ -44,6 +44,28 @@ std::vector<AcceptRule> watched_assignments(const runtime::Engine& engine) {
   return out;
 }
 
+// A node that starts while a router is offline does not have it in its directory, and therefore
+// not in its route table. It knows the router's advertisement, though, and must report the same
+// outage as the nodes that saw the router leave.
+std::map<Prefix, std::set<Id>> absent_routers(const runtime::Engine& engine,
+                                              std::vector<AcceptRule> rules) {
+  const node::RouteManager& routes = engine.node().routes();
+  std::erase_if(rules, [&](const AcceptRule& rule) {
+    return !rule.range || advertises(engine, *rule.range) || routes.find_conflict(*rule.range) ||
+           routes.unknown_routers(rule.range).empty();
+  });
+  std::map<Prefix, std::set<Id>> out;
+  if (rules.empty()) return out;
+  // For this node's own Id, the prediction would be the table in use.
+  const node::RouteTable predicted = routes.predict_routes(Id(), rules);
+  for (const node::RouteEntry& entry : predicted.entries()) {
+    const bool is_absent =
+        entry.router != engine.node().self().id && !engine.node().directory().find(entry.router);
+    if (entry.is_accepted && is_absent) out[entry.range].insert(entry.router);
+  }
+  return out;
+}
+
 // The ranges that none of their routers advertises. A rule for any subnet promises no route.
 Ranges unadvertised_ranges(const runtime::Engine& engine, const std::vector<AcceptRule>& rules) {
   Ranges out;
@@ -54,6 +76,8 @@ Ranges unadvertised_ranges(const runtime::Engine& engine, const std::vector<Acce
   for (const AcceptRule& rule : rules) {
     if (rule.range && is_advertised(engine.node(), rule)) out.erase(*rule.range);
   }
+  if (out.empty()) return out;
+  for (const auto& [range, routers] : absent_routers(engine, rules)) out.erase(range);
   return out;
 }
 
@@ -89,16 +113,17 @@ void add_unadvertised_ranges(const runtime::Engine& engine, const std::vector<Ac
   }
 }
 
-bool has_failed(const node::Node& node, const node::RouteEntry& entry) {
-  return is_router_down(node, lookup_peer(node, entry.router)) ||
-         node.health().is_blocked(entry.router, entry.range);
+bool has_failed(const node::Node& node, const Id& router, const Prefix& range) {
+  return is_router_down(node, lookup_peer(node, router)) || node.health().is_blocked(router, range);
 }
 
 // The ranges that have no working router, by their routers.
 std::map<std::set<Id>, Ranges> unserved_ranges(const runtime::Engine& engine,
                                                const std::vector<AcceptRule>& assigned) {
   const node::Node& node = engine.node();
-  std::map<Prefix, std::set<Id>> failed_routers;
+  std::vector<AcceptRule> rules = engine.config().routes.accept;
+  rules.insert(rules.end(), assigned.begin(), assigned.end());
+  std::map<Prefix, std::set<Id>> failed_routers = absent_routers(engine, std::move(rules));
   Ranges served;
   for (const node::RouteEntry& entry : node.routes().entries()) {
     const auto assigns = [&](const AcceptRule& rule) {
@@ -107,7 +132,7 @@ std::map<std::set<Id>, Ranges> unserved_ranges(const runtime::Engine& engine,
     const bool is_used = entry.is_accepted && !entry.conflict;
     const bool is_watched = node.is_hub() && std::ranges::any_of(assigned, assigns);
     if (!(is_used || is_watched) || advertises(engine, entry.range)) continue;
-    if (has_failed(node, entry)) {
+    if (has_failed(node, entry.router, entry.range)) {
       failed_routers[entry.range].insert(entry.router);
     } else {
       served.insert(entry.range);
@@ -125,9 +150,8 @@ std::map<std::set<Id>, Ranges> unserved_ranges(const runtime::Engine& engine,
 Ranges failed_ranges(const node::Node& node, const std::set<Id>& routers) {
   Ranges out;
   for (const Id& router : routers) {
-    const auto [begin, end] = node.routes().entries().equal_range(router);
-    for (auto entry = begin; entry != end; ++entry) {
-      if (has_failed(node, *entry)) out.insert(entry->range);
+    for (const Prefix& range : node.routes().advertised_by(router)) {
+      if (has_failed(node, router, range)) out.insert(range);
     }
   }
   return out;
@@ -138,9 +162,9 @@ void add_failed_routers(const node::Node& node, const std::set<Id>& routers, con
   std::set<std::string> names;
   bool is_any_online = false;
   for (const Id& router : routers) {
-    const PeerInfo peer = lookup_peer(node, router);
-    names.insert(peer.name);
-    is_any_online |= !is_router_down(node, peer);
+    const auto record = node.routes().describe_router(router);
+    names.insert(record ? record->name : router.text());
+    is_any_online |= !is_router_down(node, lookup_peer(node, router));
   }
   const std::string list = join_first(names, kListedMax);
   std::string text = join_first(ranges, kListedMax, &Prefix::text);
@@ -258,11 +282,23 @@ void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
   subjects_ = std::move(found.subjects);
 }
 
-std::string RouteCoverage::subject_for(const Prefix& destination) const {
+std::string RouteCoverage::subject_for(const Prefix& range) const {
+  const auto found = subjects_.find(range);
+  return found == subjects_.end() ? "" : found->second;
+}
+
+std::string RouteCoverage::subject_for(const node::Node& node, const Address& destination) const {
+  // A narrower route that works takes precedence over the failed range.
+  const auto* route = node.routes().find_route(destination);
+  std::string out;
+  std::uint8_t longest = route ? route->first.length : 0;
   for (const auto& [range, subject] : subjects_) {
-    if (is_exit(range) ? is_exit(destination) : covers(range, destination)) return subject;
+    if (is_exit(range) || range.length < longest || !covers(range, Prefix::host(destination)))
+      continue;
+    longest = range.length;
+    out = subject;
   }
-  return "";
+  return out;
 }
 
 }  // namespace ginnel::daemon

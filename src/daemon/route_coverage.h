@@ -14,9 +14,11 @@ class RouteCoverage {
   // The routes that this node uses and, on a hub, all those that the policy assigns, and the
   // gateways of all WireGuard clients.
   const std::vector<doc::Problem>& outages() const { return outages_; }
-  // The subject of the outage that makes `destination` unreachable, so that its other symptoms can
-  // share it. Empty if there is none. The outage of an exit node explains only a default route.
-  std::string subject_for(const Prefix& destination) const;
+  // The subject of the outage of `range`, so that its other symptoms can share it. Empty if there
+  // is none.
+  std::string subject_for(const Prefix& range) const;
+  // Likewise for the subnet route that leads to `destination`.
+  std::string subject_for(const node::Node& node, const Address& destination) const;
   // The rules in `routes.accept` that select no router. Only this node's owner can correct them.
   const std::vector<doc::Problem>& stale_rules() const { return stale_rules_; }
 

@@ -187,6 +187,12 @@ def test_hub_shows_assignments_that_nothing_serves(ginnel, exit_stack):
     wait_for("the outage is listed once", lambda: causes() == [(subject, sorted([hub.name, client.name]))])
     assert [problem["subject"] for problem in hub.status()["health"]] == [subject]
     assert set(route_states(client, SUBNET).values()) == {"blocked"}
+    for node in (hub, client):
+        node.stop()
+    for node in (hub, client):
+        node.up()
+    wait_for("nodes that start during the outage agree",
+             lambda: causes() == [(subject, sorted([hub.name, client.name]))])
     client.cli("route", "rm", SUBNET)
     wait_for_codes(hub, client)
 
