@@ -53,7 +53,9 @@ bool TailFec::can_add(std::size_t codecs) const {
 
 bool TailFec::protect(Instant now, const TailFecPolicy& policy, const KcpSendStream& stream,
                       const kcp::Segment& segment) {
-  if (stream.flight_segments() > kFlightSegmentsMax || stream.outstanding() > kFlightBytesMax) {
+  const bool is_short =
+      stream.flight_segments() <= kFlightSegmentsMax && stream.outstanding() <= kFlightBytesMax;
+  if (!is_short || kLengthBytes + segment.payload.size() > kSymbolBytesMax) {
     forget_outgoing(stream.number());
     return false;
   }

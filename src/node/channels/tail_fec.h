@@ -24,8 +24,8 @@ class TailFec {
  public:
   // Per peer and direction. Further streams rely on retransmission.
   static constexpr std::size_t kStreamsMax = 8;
-  // For a smaller flight, a single repair would be a large overhead.
-  static constexpr std::size_t kFlightBytesMin = std::size_t{4} << 10;
+  // For a smaller flight, a single repair would exceed the default overhead limit.
+  static constexpr std::size_t kFlightBytesMin = std::size_t{6} << 10;
   // A larger flight takes several RTTs anyway, and one repair cannot cover more segments.
   static constexpr std::size_t kFlightBytesMax = std::size_t{256} << 10;
   static constexpr std::uint32_t kFlightSegmentsMax = 240;
