@@ -131,12 +131,17 @@ void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBy
 }
 
 void Streams::send_early_data(const PendingOpen& pending) {
-  Channels* const channels = pending.id ? use_channels(*pending.id) : nullptr;
-  if (!channels) return;
+  if (!pending.id || pending.early_data.empty()) return;
+  // The next handshake may show that the peer has restarted, which only an open without data
+  // survives.
+  const Session* const session = find(pending.id->peer);
+  if (!session || !session->has_key_pair || !session->is_ready()) return;
   Stream& stream = streams_.at(*pending.id);
   if (stream.peer_read) return;  // a refusal has overtaken the acceptance
   const ConstBytes unsent =
       ConstBytes(pending.early_data).subspan(static_cast<std::size_t>(stream.bytes_written));
+  Channels* const channels = unsent.empty() ? nullptr : use_channels(*pending.id);
+  if (!channels) return;
   stream.bytes_written +=
       send_chunks(*channels, outgoing_key(*pending.id, stream.channel), unsent, nullptr);
 }
@@ -253,7 +258,6 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   pending.id = StreamId{*peer, true, ids_.allocate()};
   open_outgoing(*session, *pending.id, pending.channel);
   add(*pending.id, pending.channel);
-  send_early_data(pending);
   return std::nullopt;
 }
 
@@ -285,6 +289,7 @@ void Streams::retry_pending_opens(Instant now) {
     std::optional<Error> error;
     if (pending.search && pending.search->review_at <= now) error = review_listener(now, pending);
     if (!error && !pending.id) error = try_open(now, pending);
+    if (!error) send_early_data(pending);
     if (error) failed.emplace_back(call, *std::move(error));
   }
   for (const auto& [call, error] : failed) fail_attempt(call, error);

@@ -235,6 +235,15 @@ TEST_F(EarlyDataTest, AnyListenerGetsNoDataBeforeItHasAccepted) {
   EXPECT_EQ(await<StreamOpened>(*alice_).value().early_bytes, 0u);
 }
 
+TEST_F(EarlyDataTest, FirstConnectionAfterAnEarlierCrashSucceeds) {
+  start_peers();
+  bob_->host->down = true;
+  bob_ = start(bob_->config, bob_->identity.clone(), bob_->host->endpoint, 6);
+  bob().subscribe("tcp:80");
+  run(10s);
+  download(1000);
+}
+
 TEST_F(EarlyDataTest, DataIsNotRepeatedToARestartedPeer) {
   start_peers();
   open("bob", "tcp:80", random_bytes(100));
