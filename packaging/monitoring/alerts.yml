@@ -10,10 +10,10 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: "Run `ginnel status` on that host. If the node is running, check http.listen and http.public_metrics."
-      - record: subject:ginnel_hub_down:count
-        expr: label_replace(count by (job, hub) (ginnel_hub_up == 0), "subject", "hub $1", "hub", "(.*)")
       - alert: GinnelHubDown
-        expr: subject:ginnel_hub_down:count unless on (job, subject) ginnel_health_problems{severity="error"}
+        expr: >-
+          label_replace(count by (job, hub) (ginnel_hub_up == 0), "subject", "hub $1", "hub", "(.*)")
+          unless on (job, subject) ginnel_health_problems{severity="error"}
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -86,24 +86,20 @@ groups:
           description: >-
             Run `ginnel nodes` on a hub for details, and `ginnel status` on one of these nodes for a suggested fix:
             {{ range printf "topk(5, count by (node, code) (ginnel_node_problems{job=%q,subject=%q}))" $labels.job $labels.subject | query }}{{ .Labels.node }} ({{ .Labels.code }}) {{ end }}
-      # Warnings yield only to errors that fire. Otherwise a brief error every few minutes, which a
-      # member can invent, would silence them without raising any alert.
-      # As a warning, E_NO_ROUTER is a hub's summary of the reports that raise GinnelNodeUnhealthy.
+      # Warnings yield only to alerts that fire. Otherwise a brief problem every few minutes, which a
+      # member can invent, would silence them without raising any alert. The two codes that are left
+      # out repeat GinnelNodeUnhealthy and GinnelHubDown.
       - alert: GinnelDegraded
         expr: >-
-          count by (job, subject) (ginnel_health_problems{severity="warning",code!="E_NO_ROUTER"})
-          unless on (job, subject) ALERTS{alertname="GinnelUnhealthy",alertstate="firing"}
-          unless on (job, subject) ALERTS{alertname="GinnelNodeUnhealthy",alertstate="firing"}
-          unless on (job, subject) subject:ginnel_hub_down:count
+          count by (job, subject) (ginnel_health_problems{severity="warning",code!~"E_NO_ROUTER|E_HUB_UNREACHABLE"})
+          unless on (job, subject) ALERTS{alertname=~"Ginnel(Node)?Unhealthy",alertstate="firing"}
         for: 10m
         labels: {severity: warning}
         annotations: *scraped
       - alert: GinnelNodeDegraded
         expr: >-
-          count by (job, subject) (ginnel_node_problems{severity="warning"})
-          unless on (job, subject) ginnel_health_problems
-          unless on (job, subject) ALERTS{alertname="GinnelNodeUnhealthy",alertstate="firing"}
-          unless on (job, subject) subject:ginnel_hub_down:count
+          count by (job, subject) (ginnel_node_problems{severity="warning"} unless on (job, subject, code) ginnel_health_problems)
+          unless on (job, subject) ALERTS{alertname=~"Ginnel(Node)?Unhealthy|GinnelDegraded",alertstate="firing"}
         for: 10m
         labels: {severity: warning}
         annotations: *reported

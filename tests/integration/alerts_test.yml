@@ -78,11 +78,12 @@ tests:
             exp_annotations:
               summary: Reported problem with node n
               description: "Run `ginnel nodes` on a hub for details, and `ginnel status` on one of these nodes for a suggested fix: n (E_DISK) "
-  - name: a member's brief errors do not silence a warning
+  - name: brief errors and brief losses of a hub do not silence a warning
     interval: 1m
     input_series:
       - {series: 'ginnel_health_problems{job="j",subject="hub a",code="E_DISK",severity="warning"}', values: 1+0x30}
       - {series: 'ginnel_node_problems{job="j",node="mallory",subject="hub a",code="E_DISK",severity="error"}', values: _x8 1 stale _x6 1 stale _x6 1 stale}
+      - {series: 'ginnel_hub_up{job="j",instance="flaky",hub="a"}', values: 1+0x7 0 1+0x6 0 1+0x6 0 1+0x6}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 30m
