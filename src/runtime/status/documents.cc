@@ -44,16 +44,21 @@ std::vector<Error> uplink_problems(const node::StatusSnapshot& status, const Dae
 }
 
 // A hub that stays silent is at fault, as far as this node can tell. One that rejects it is not.
+// A failed lookup or handshake can affect every node, but often has a local cause. It gets a
+// subject of its own, so that its alert does not stand in for a later outage of the hub.
 doc::Problem hub_problem(const node::HubStatus& hub) {
   const Error& error = *hub.diagnosis;
+  const std::string_view code = code_name(error.code);
   const std::string id = hub.id.is_nil() ? hub.endpoint : hub.id.text();
   const std::string name = hub.name.empty() ? id : hub.name;
-  const std::string subject = name.empty() ? "" : node_subject(name, true);
+  const auto subject = [&](const char* aspect) {
+    return name.empty() ? "" : aspect + node_subject(name, true);
+  };
   switch (error.code) {
-    case Errc::kHubUnreachable: return health_warning(code_name(error.code), error, subject);
-    case Errc::kHubName:
-    case Errc::kHandshake: return health_error(code_name(error.code), error, subject);
-    default: return health_error(code_name(error.code), error);
+    case Errc::kHubUnreachable: return health_warning(code, error, subject(""));
+    case Errc::kHubName: return health_error(code, error, subject("the DNS name of "));
+    case Errc::kHandshake: return health_error(code, error, subject("the handshake with "));
+    default: return health_error(code, error);
   }
 }
 
