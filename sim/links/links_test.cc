@@ -412,16 +412,6 @@ TEST(Links, RecoversAfterRttIncrease) {
   EXPECT_GE(measure(experiment, 3s).mbits, 15);
 }
 
-// The new RTT is just above the one at which the window is capped.
-TEST(Links, LongerRouteIsNotMistakenForFade) {
-  for (const Nanoseconds added : {110ms, 125ms, 140ms}) {
-    LinkExperiment experiment({.link = {.rate = 1e6, .delay = 75ms}, .load = Load::kGreedy});
-    experiment.run(4s);
-    experiment.uplink.link.set({.rate = 1e6, .delay = 75ms + added});
-    EXPECT_GE(measure(experiment, 8s).mbits, 5) << added / 1ms;
-  }
-}
-
 // A higher RTT with loss looks like a queue that another flow has filled.
 TEST(Links, RecoversWhenRouteBecomesLongerAndLossy) {
   for (const Nanoseconds jitter : {0ms, 10ms}) {

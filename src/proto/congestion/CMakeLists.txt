@@ -1,5 +1,4 @@
 ginnel_module(congestion
-  SOURCES bbr.cc delay_cap.cc inflight_hi.cc loss_model.cc pacer.cc path_transport.cc
-    queue_model.cc
+  SOURCES bbr.cc inflight_hi.cc loss_model.cc pacer.cc path_transport.cc queue_model.cc
   DEPS ginnel::recovery
-  TESTS delay_cap_test.cc inflight_hi_test.cc path_transport_test.cc)
+  TESTS inflight_hi_test.cc path_transport_test.cc)

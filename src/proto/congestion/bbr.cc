@@ -59,8 +59,6 @@ void Bbr::on_ack(Instant now, const recovery::RateSample& sample, std::size_t in
     check_full_bw_reached(now, sample.loss);
   update_state(now, static_cast<double>(in_flight));
   update_cwnd(acked);
-  // Deviation: max_bw outlasts a fade, and a window based on it would fill a deep queue.
-  delay_cap_.on_ack(now, sample, round_time());
 }
 
 void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, double in_flight) {
@@ -345,8 +343,8 @@ double Bbr::pacing_rate() const {
 
 std::size_t Bbr::cwnd() const {
   // Forged ACKs must not make the conversion overflow.
-  return static_cast<std::size_t>(std::min(
-      {cwnd_, delay_cap_.bytes(), state_ == State::kProbeRtt ? probe_rtt_cwnd_ : INT32_MAX}));
+  return static_cast<std::size_t>(
+      std::min(cwnd_, state_ == State::kProbeRtt ? probe_rtt_cwnd_ : INT32_MAX));
 }
 
 }  // namespace ginnel::congestion

@@ -9,7 +9,6 @@
 #include <algorithm>
 
 #include "proto/congestion/congestion_controller.h"
-#include "proto/congestion/delay_cap.h"
 #include "proto/congestion/inflight_hi.h"
 #include "proto/congestion/loss_model.h"
 #include "proto/congestion/params.h"
@@ -104,7 +103,6 @@ class Bbr final : public CongestionController {
   Instant policed_until_{};
   double policed_bw_ = 0;  // at the last backoff
   InflightHi inflight_hi_;
-  DelayCap delay_cap_;
 };
 
 }  // namespace ginnel::congestion

@@ -90,13 +90,6 @@ struct Params {
   double hidden_queue_loss = 0.13;  // Ginnel: more is rarely random
   Nanoseconds inflight_hi_duration = 10s;  // after the last overflow; Ginnel
 
-  // --- Fading links
-  Nanoseconds delay_cap_queue = 100ms;       // beyond min_rtt; Ginnel
-  double delay_cap_min = 10 * kPacketBytes;  // bytes; RFC 6928's initial window
-  double delay_cap_futile_ratio = 1.2;       // of the target RTT; Ginnel
-  int delay_cap_futile_rounds = 4;           // Ginnel: our own queue drains sooner
-  Nanoseconds delay_cap_suspension = 30s;    // Ginnel
-
   // --- Pacing
   Nanoseconds send_quantum = 1ms;        // BBRv3 SetSendQuantum
   Nanoseconds late_burst_max = 10ms;     // Ginnel: credit for a late timer, about one time slice
