@@ -24,6 +24,7 @@ struct Transfer {
 
   BypassPolicy policy{};
   BypassPolicy::Sample sample{};
+  Instant repairing_until{};
   int reductions = 0;
   int lossy_samples = 0;  // since the last report
   int changes = 0;
@@ -63,8 +64,11 @@ struct Server {
     sample.total_bytes = sample.ip_bytes;
     sample.rtt = kRtt;
     sample.is_managed = !is_aside;
-    sample.is_repairing = !is_aside && now - sample.loss_reported_at < 60s;
-    transfer.changes += transfer.policy.update(now, sample, load) != BypassPolicy::Change::kNone;
+    sample.is_repairing = now < transfer.repairing_until;
+    const BypassPolicy::Change change = transfer.policy.update(now, sample, load);
+    transfer.changes += change != BypassPolicy::Change::kNone;
+    if (change == BypassPolicy::Change::kStepAside) transfer.repairing_until = now;
+    if (change == BypassPolicy::Change::kRepair) transfer.repairing_until = now + 60s;
     if (is_aside) transfer.time_aside += kStep;
   }
   static double rate(const Transfer& transfer) {
@@ -79,6 +83,7 @@ struct Server {
     transfer.lossy_samples = 0;
     transfer.sample.last_loss = transfer.sample.loss_reported_at = now;
     transfer.policy.on_loss_report();
+    if (!transfer.policy.is_aside()) transfer.repairing_until = now + 60s;
   }
   // Runs until every transfer has had time to see its loss, without saturating the thread.
   void warm_up() {
@@ -154,7 +159,8 @@ TEST(BypassPolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
   };
   for (const Case& c : {Case{100, 0.001, 300}, Case{400, 5e-5, 400}, Case{2, 0.02, 2}}) {
     Server server{{{.managed = c.mbits, .unaided = 1, .loss = c.loss}}, c.capacity};
-    server.transfers[0].sample.last_loss = server.transfers[0].sample.loss_reported_at = server.now;
+    server.transfers[0].repairing_until = server.now + 60s;
+    server.transfers[0].sample.last_loss = server.now;
     server.warm_up();
     server.run(10min);
     EXPECT_EQ(server.transfers[0].changes, 0) << c.mbits;
