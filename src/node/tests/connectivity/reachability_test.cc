@@ -379,6 +379,7 @@ TEST_F(PolicyRoutes, ListsTheClientsWhoseExportDoesNotMatch) {
 
   EXPECT_TRUE(verdict("phone", "192.168.7.9").may_need_export);
 
+  ASSERT_TRUE(at("hub").admin().raise_level(wire_.now()));
   const auto record_export = [&](std::vector<Prefix> ranges) {
     const WgClientList::Client& phone = *at("hub").clients().find("phone");
     ASSERT_TRUE(at("hub").admin().set_wg_profile(
@@ -455,6 +456,20 @@ class RandomPolicies : public PolicyRoutes {
     return from != to && (!source || !target || std::max(source_routers, target_routers) <= 1);
   }
 
+  // The probes pass only the control thread. The forwarding threads have the gateway's own routes,
+  // so they must pass on every packet for which a client's route differs.
+  void check_forwarding_threads(const std::string& gateway, const std::string& client) {
+    const dataplane::ForwardingTable table = at(gateway).forwarding_table();
+    const RouteManager& routes = at(gateway).routes();
+    const Address own = address_of(client);
+    for (const std::string& text : hosts_) {
+      const Address host = host_at(text);
+      if (routes.find_route(host, own) == routes.find_route(host)) continue;
+      EXPECT_TRUE(table.may_use_client_route(own, host)) << client << " to " << text;
+      EXPECT_TRUE(table.may_use_client_route(host, own)) << text << " to " << client;
+    }
+  }
+
   Rng random_ = Rng::from_seed(85);
   const std::vector<std::string> members_{"hub",   "paris",  "rome", "laptop",
                                           "phone", "tablet", "pc"};
@@ -477,6 +492,8 @@ TEST_F(RandomPolicies, VerdictsMatchThePackets) {
       for (const Prefix& range : ranges) setup += router + " advertises " + range.text() + "\n";
     }
     SCOPED_TRACE("round " + std::to_string(round) + "\n" + setup);
+    check_forwarding_threads("hub", "phone");
+    check_forwarding_threads("rome", "pc");
 
     std::vector<std::pair<std::string, std::string>> pairs;
     std::vector<Probe> probes;
