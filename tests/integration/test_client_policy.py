@@ -9,6 +9,8 @@ import re
 
 import pytest
 
+from support import state_db
+from support.daemon import start_hub
 from support.host_lab import EVERYTHING, EXIT_ANSWER, WEB, Lab, assert_reaches, in_mounts_of
 from support.mesh import NodeFailed
 from support.polling import wait_for
@@ -123,6 +125,19 @@ def test_client_resolves_through_its_assigned_exit_node(office):
     wait_for("the exit node is gone", lambda: not office.test("phone", "internet")["reachable"])
     assert office.resolve("phone", "web.example") not in (EXIT_ANSWER, "192.0.2.99")
     assert "phone needs a new export to remove 0.0.0.0/0, ::/0" in office.apply(OPEN)
+
+
+def test_export_has_the_assigned_exit_node_only_from_level_2(ginnel, workdir):
+    """Below it, the gateway cannot know that the client's queries belong to the exit node too."""
+    hub = start_hub(ginnel, workdir)
+    hub.stop()
+    state_db.delete(hub.dir, "record/25/*")  # the level
+    hub.up()
+    policy = OPEN + f'route = [{{nodes = ["*"], ranges = ["{OFFICE}", "{EVERYTHING[0]}"], via = ["role=router"]}}]\n'
+    assert hub.call("policy", "apply", "-", "--confirm", input=policy).returncode == 0
+    exported = hub.call("wg", "export", "phone", "--endpoint", "192.0.2.1:7700")
+    assert OFFICE in exported.stdout and EVERYTHING[0] not in exported.stdout
+    assert "lacks the exit node" in exported.stderr
 
 
 def test_one_route_connects_two_offices(office):
