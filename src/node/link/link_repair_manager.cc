@@ -50,7 +50,15 @@ recovery::PacketNumber first_packet_number(Instant now, const Session& session) 
 
 std::optional<Instant> link_expiry(const Session& session) {
   const auto since = session.is_managed() ? std::nullopt : session.link()->idle_since();
-  return since ? std::optional(*since + kTunables.link.idle_timeout) : std::nullopt;
+  if (!since) return std::nullopt;
+  const Instant expiry = *since + kTunables.link.idle_timeout;
+  // A new link needs several round trips to measure the rate and the loss again. On a long path, an
+  // application's transfers therefore keep their link for as long as IP packets would.
+  const congestion::PathStats path = session.link()->path().stats();
+  const bool is_worth_keeping = path.min_rtt >= kTunables.mode.high_rtt &&
+                                path.packets_sent >= kTunables.meter.packets_min;
+  if (!is_worth_keeping) return expiry;
+  return std::max(expiry, session.data_at + kTunables.link.ip_idle_timeout);
 }
 
 void retire_link(SessionTable& sessions, SessionRepair& repair) {
