@@ -72,6 +72,10 @@ double PeerLink::tail_fec_loss() const {
   if (!allows_tail_fec_ || !is_peer_current_ || overhead_max_ <= 0) return 0;
   const congestion::PathStats path = path_.stats();
   if (path.min_rtt < kTunables.mode.high_rtt || path.rate < kTunables.guard.slow_rate) return 0;
+  // Drops at a short queue can pass for random loss, and stay in the estimate for dozens of short
+  // flights. Random loss would have recurred long before.
+  constexpr double kMissedLossesMax = 5;
+  if (static_cast<double>(path_.packets_since_loss()) * path.random_loss > kMissedLossesMax) return 0;
   const bool is_effective = path.random_loss >= kTunables.redundancy.loss_min &&
                             path.random_loss <= kTunables.fec.loss_max;
   return is_effective ? path.random_loss : 0;

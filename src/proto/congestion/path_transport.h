@@ -99,6 +99,10 @@ class PathTransport {
   PathStats stats() const;
   Instant saturated_at() const { return saturated_at_; }  // as in PathStats
   Nanoseconds smoothed_rtt() const { return sent_packets_.rtt().smoothed_rtt(); }
+  // The number of packets that were acknowledged after the last lost one.
+  std::uint64_t packets_since_loss() const {
+    return last_counted_ > last_lost_ ? last_counted_ - last_lost_ : 0;
+  }
   bool is_idle() const { return sent_packets_.bytes_in_flight() == 0 && !next_ack(); }
 
  private:

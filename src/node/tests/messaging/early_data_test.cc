@@ -100,8 +100,9 @@ class EarlyDataTest : public NodeTest {
       }
       read(bob(), server, at_server);
       if (at_server == request && written < size) {
-        written += bob().write(server, ConstBytes(response).subspan(written)).value_or(0);
-        bob_->host->deadline = wire_.now();
+        const auto accepted = bob().write(server, ConstBytes(response).subspan(written));
+        written += accepted.value_or(0);
+        if (accepted) bob_->host->deadline = wire_.now();  // to send it at once
       }
       if (client) read(alice(), *client, at_client);
       return at_client.size() > size;
@@ -148,6 +149,25 @@ TEST_F(EarlyDataTest, CleanPathCarriesNoRepairs) {
   const Cost cost = short_downloads();
   EXPECT_LE(cost.rtts, 1.2);
   EXPECT_LE(cost.wire_ratio, 1.12);  // headers and ACKs
+}
+
+TEST_F(EarlyDataTest, RepairsEndSoonAfterTheLoss) {
+  start_peers();
+  loss_ = 0.03;
+  download(3'000'000);
+  loss_ = 0;
+  EXPECT_GT(download(100'000).wire_ratio, 1.15);
+  for (int i = 0; i < 4; ++i) download(100'000);
+  EXPECT_LE(download(100'000).wire_ratio, 1.12);
+}
+
+TEST_F(EarlyDataTest, WindowOutlastsAPauseButNotALongOne) {
+  start_peers();
+  for (int i = 0; i < 3; ++i) download(100'000);
+  run(30s);
+  EXPECT_LE(download(100'000).rtts, 1.5);
+  run(70s);
+  EXPECT_GE(download(100'000).rtts, 2);
 }
 
 TEST_F(EarlyDataTest, MeteredReceiverGetsNoRepairs) {
