@@ -31,7 +31,10 @@ def measure(case, options):
         fetch(link.near, transport.address, max(SIZES.values()))
         time.sleep(SETTLE_SECONDS)
         link.report()
-        warm = [fetch(link.near, transport.address, size) for _ in range(options.rounds)]
+        warm = []
+        for _ in range(options.rounds):
+            time.sleep(options.pause)
+            warm.append(fetch(link.near, transport.address, size))
         time.sleep(SETTLE_SECONDS)
         return cold, warm, wire_bytes(link.report()) / (size * options.rounds)
 
@@ -41,15 +44,17 @@ def main():
     parser.add_argument("--profile", default="200/50/3")
     parser.add_argument("--transports", nargs="+", choices=TRANSPORTS, default=list(TRANSPORTS))
     parser.add_argument("--rounds", type=int, default=9)
-    options = parse_options(parser, rounds=1)
+    parser.add_argument("--sizes", nargs="+", choices=SIZES, default=list(SIZES))
+    parser.add_argument("--pause", type=float, default=5, help="idle seconds before each warm download")
+    options = parse_options(parser, rounds=1, pause=0)
     rows = []
     for name in options.transports:
-        results = map_links(measure, itertools.product([name], SIZES.values()), options)
+        results = map_links(measure, itertools.product([name], map(SIZES.get, options.sizes)), options)
         rows.append([f"{name}, cold", *(f"{cold:.2f}" for cold, _, _ in results)])
         rows.append([f"{name}, warm", *(spread(warm, 2) for _, warm, _ in results)])
         rows.append([f"{name}, wire bytes per byte", *(f"{overhead:.2f}" for _, _, overhead in results)])
-    save(options, table([f"Seconds on {options.profile}", *SIZES], rows),
-         f"Each size has one cold download and {options.rounds} warm ones. "
+    save(options, table([f"Seconds on {options.profile}", *options.sizes], rows),
+         f"Each size has one cold download and {options.rounds} warm ones, {options.pause:g} s apart. "
          "The wire bytes are those of the warm ones, in both directions.")
 
 

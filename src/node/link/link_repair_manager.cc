@@ -55,8 +55,8 @@ std::optional<Instant> link_expiry(const Session& session) {
   // A new link needs several round trips to measure the rate and the loss again. On a long path, an
   // application's transfers therefore keep their link for as long as IP packets would.
   const congestion::PathStats path = session.link()->path().stats();
-  const bool is_worth_keeping = path.min_rtt >= kTunables.mode.high_rtt &&
-                                path.packets_sent >= kTunables.meter.packets_min;
+  const bool is_worth_keeping =
+      path.min_rtt >= kTunables.mode.high_rtt && path.packets_sent >= kTunables.meter.packets_min;
   if (!is_worth_keeping) return expiry;
   return std::max(expiry, session.data_at + kTunables.link.ip_idle_timeout);
 }

@@ -75,7 +75,8 @@ double PeerLink::tail_fec_loss() const {
   // Drops at a short queue can pass for random loss, and stay in the estimate for dozens of short
   // flights. Random loss would have recurred long before.
   constexpr double kMissedLossesMax = 5;
-  if (static_cast<double>(path_.packets_since_loss()) * path.random_loss > kMissedLossesMax) return 0;
+  if (static_cast<double>(path_.packets_since_loss()) * path.random_loss > kMissedLossesMax)
+    return 0;
   const bool is_effective = path.random_loss >= kTunables.redundancy.loss_min &&
                             path.random_loss <= kTunables.fec.loss_max;
   return is_effective ? path.random_loss : 0;
