@@ -462,6 +462,7 @@ TEST_F(NodeLinkRepairTest, SaturatedNodeDropsPrecautionButRepairsLoss) {
 }
 
 TEST_F(NodeLinkRepairTest, LossEnablesRepairOnlyOnceFastTrafficSlowsDown) {
+  send(100);
   const Session& session = *alice_->node->sessions().find(bob_->node->self().id);
   const auto transfer = [&](unsigned mbits, Nanoseconds time) {
     for (; time > 0s; time -= 10ms) {
@@ -477,6 +478,22 @@ TEST_F(NodeLinkRepairTest, LossEnablesRepairOnlyOnceFastTrafficSlowsDown) {
     ASSERT_FALSE(session.is_managed());
   }
   transfer(50, 1500ms);
+  EXPECT_TRUE(session.is_managed());
+}
+
+// After two rekeys, none of the sender's key pairs has received many packets.
+TEST_F(NodeLinkRepairTest, OneWaySenderReturnsToRepair) {
+  send(100);
+  const Session& session = *alice_->node->sessions().find(bob_->node->self().id);
+  for (int i = 0; i < 2600; ++i) {
+    session.traffic->sent_bytes += 500 * 12'500;
+    send(1, 90ms);
+    if (i < 100) send_between(*bob_, *alice_, 1, 10ms);
+    if (i >= 100) wire_.run(10ms, [] { return false; });
+  }
+  ASSERT_TRUE(session.repair && session.repair->bypass.is_aside());
+  set_loss(0.05);
+  send(800);
   EXPECT_TRUE(session.is_managed());
 }
 
