@@ -176,7 +176,10 @@ std::size_t KcpReceiveStream<Decoder>::backlog_bytes() const {
 
 template <class Decoder>
 std::size_t KcpReceiveStream<Decoder>::path_window() const {
-  const std::size_t own = backlog_bytes() + stored_cost_ - in_order_cost_;
+  // Only the first message can be charged to something other than the window.
+  const Charge& first = is_ready() ? ready_.front().charge : charge_;
+  const std::size_t own =
+      stored_cost_ + ready_bytes_ + charge_.bytes - (first.is_window ? 0 : first.bytes);
   return kChannelWindowMax + std::min<std::size_t>(growth_, budget_.receive_growth(own));
 }
 
