@@ -70,10 +70,14 @@ void ControlQueue::Producer::flush(Instant now) {
 }
 
 ControlQueue::Producer::Placement ControlQueue::Producer::classify(const ControlItem& item) {
-  Subqueue& of_peer = peers_[item.event.peer.value() % kPeerSubqueues];
+  const std::size_t peer = item.event.peer.value();
+  Subqueue& of_peer = peers_[peer % kPeerSubqueues];
   switch (item.kind) {
     case ControlItem::Kind::kReceived: break;
-    case ControlItem::Kind::kTunPacket: return {of_peer};
+    case ControlItem::Kind::kTunPacket: {
+      constexpr std::size_t kStride = kFlowSubqueues / kFlowSubqueuesPerPeer;
+      return {flows_[(peer + kStride * (item.flow % kFlowSubqueuesPerPeer)) % kFlowSubqueues]};
+    }
     case ControlItem::Kind::kUnrouted:
     case ControlItem::Kind::kPortUnreachable: return {unverified_, kSharedSubqueueBuffersMax};
     case ControlItem::Kind::kSendFailed: return {notices_, kSharedSubqueueBuffersMax};

@@ -8,7 +8,8 @@
 // Items are written once, into buffers from the node's pool, and are read in place. Each producer
 // has a subqueue per peer, and take() serves the subqueues in turn. A peer that sends more than the
 // control thread can handle therefore delays and loses only its own packets, and no producer waits.
-// Items stay in order only within a subqueue.
+// Packets from the TUN device are further divided by flow. Items stay in order only within a
+// subqueue.
 //
 // A mutex guards the lists. It is taken once per buffer or run of one peer's packets, and is never
 // held while they are copied. Allocates only in the constructor and in add_producer().
@@ -45,6 +46,7 @@ struct ControlItem {
   Kind kind = Kind::kReceived;
   dataplane::RxEvent event{};
   io::SendFailure failure{};
+  std::uint32_t flow = 0;  // kTunPacket only; a hash of the addresses and ports
 
   Bytes bytes() const { return event.bytes; }
 };
@@ -71,6 +73,10 @@ class ControlQueue {
   static constexpr std::size_t kBatchBuffersMax = 5;
   // Peers whose handles are equal modulo this number share a subqueue.
   static constexpr std::size_t kPeerSubqueues = 64;
+  // A flood must not delay a call to the same peer, so a peer's packets from the TUN device are
+  // spread by flow. Using only a few of the subqueues keeps its many flows away from most peers.
+  static constexpr std::size_t kFlowSubqueuesPerPeer = 16;
+  static constexpr std::size_t kFlowSubqueues = 256;
 
   // The end of the queue that belongs to one forwarding thread. Not thread-safe.
   class Producer {
@@ -103,6 +109,7 @@ class ControlQueue {
     ControlQueue& queue_;
     // The queue's mutex guards the subqueues.
     std::array<Subqueue, kPeerSubqueues> peers_;
+    std::array<Subqueue, kFlowSubqueues> flows_;
     std::array<Subqueue, kRelaySubqueues> relayed_;  // by destination
     Subqueue unverified_;                            // has passed no authentication or ACL
     Subqueue notices_;                               // from this host

@@ -76,6 +76,28 @@ TEST_F(ControlQueueTest, FloodsNeitherDisplaceNorDelayAnotherPeer) {
   EXPECT_LE(batches_before, kFlooding + 1);
 }
 
+TEST_F(ControlQueueTest, FloodFromTheHostDelaysNeitherAnotherFlowNorAnotherPeer) {
+  const auto to_peer = [](std::uint32_t peer, std::uint32_t flow) {
+    return ControlItem{.kind = ControlItem::Kind::kTunPacket,
+                       .event = {.peer = wireguard::PeerHandle(peer)},
+                       .flow = flow};
+  };
+  const auto batches_before = [&](const ControlItem& item) {
+    EXPECT_TRUE(producer.push(item));
+    producer.flush({});
+    std::size_t batches = 0;
+    for (auto batch = queue.take(); !batch.empty(); batch = queue.take(), ++batches) {
+      if (batch.front()->bytes().empty()) break;
+    }
+    drain();
+    return batches;
+  };
+  fill(to_peer(1, 0));
+  EXPECT_EQ(batches_before(to_peer(1, 1)), 1u);
+  for (std::uint32_t flow = 0; flow < 1000; ++flow) fill(to_peer(1, flow));
+  EXPECT_LE(batches_before(to_peer(2, 0)), ControlQueue::kFlowSubqueuesPerPeer);
+}
+
 TEST_F(ControlQueueTest, UnverifiedPacketsShareOneMebibyte) {
   EXPECT_GT(fill(from_peer(1, EventKind::kDatagram)), 0u);
   EXPECT_EQ(fill(from_peer(2, EventKind::kUnknownIndex)), 0u);

@@ -6,6 +6,7 @@
 
 #include "io/clock.h"
 #include "io/linux/pages.h"
+#include "proto/tunnel_arq/inner_packet.h"
 
 namespace ginnel::forwarding {
 
@@ -58,8 +59,11 @@ void TransmitLoop::push(Instant now, const dataplane::ForwardingTable& table, Co
     result = transmitter_.push(now, table, read, batch_);
   }
   if (result.outcome == Outcome::kToControl) {
-    punt_to_control({.kind = ControlItem::Kind::kTunPacket, .event = {.peer = result.peer}}, read,
-                    result.first_segment);
+    const auto inner = tunnel_arq::InnerPacket::parse(read.subspan(dataplane::kVnetHeaderBytes));
+    const ControlItem item{.kind = ControlItem::Kind::kTunPacket,
+                           .event = {.peer = result.peer},
+                           .flow = inner ? inner->flow : 0};
+    punt_to_control(item, read, result.first_segment);
   }
   if (result.outcome == Outcome::kUnrouted)
     punt_to_control({.kind = ControlItem::Kind::kUnrouted}, read, result.first_segment);
