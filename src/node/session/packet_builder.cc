@@ -178,7 +178,10 @@ std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& 
   const bool is_to_lost_hub = session.is_to_hub() && !session.has_key_pair;
   if (!is_to_lost_hub || !idle_.is_idle()) records_.pump(now, session);
   hub_.pump_directory(now, session);
-  if (auto probe = poll_probe(now, session, slot)) return probe;
+  if (auto probe = poll_probe(now, session, slot)) {
+    wake(session);  // whatever woke it may still be waiting, and keeps its priority
+    return probe;
+  }
   if (!session.route) return std::nullopt;
   if (sessions_.is_signaling_only(session)) {
     hold_traffic(now, session);

@@ -14,6 +14,12 @@ wireguard::PeerHandle next_in_cycle(const std::set<wireguard::PeerHandle>& handl
   return next == handles.end() ? *handles.begin() : *next;
 }
 
+// A session that has just been given a large message has no backlog yet, but its turn is as long.
+bool may_send_burst(Instant now, const Session& session) {
+  return session.has_backlog(now) ||
+         (session.has_streams() && session.messages.channels->outstanding() > kSparseBytesMax);
+}
+
 }  // namespace
 
 Session* SessionTable::find(wireguard::PeerHandle handle) const {
@@ -153,7 +159,7 @@ std::optional<SendTurn> SessionTable::next_ready(Instant now) {
   if (ready_.empty()) return std::nullopt;
   Session* const next = find(next_in_cycle(ready_, last_served_));
   woken_.erase(next->handle);
-  if (woken_.empty() || overtakers_ == kOvertakersMax || !next->has_backlog(now)) {
+  if (woken_.empty() || overtakers_ == kOvertakersMax || !may_send_burst(now, *next)) {
     overtakers_ = 0;
     last_served_ = next->handle;
     return SendTurn{next, SendTurn::Scope::kAll};
@@ -163,7 +169,7 @@ std::optional<SendTurn> SessionTable::next_ready(Instant now) {
   woken_.erase(last_overtaker_);
   Session* const woken = find(last_overtaker_);
   return SendTurn{woken,
-                  woken->has_backlog(now) ? SendTurn::Scope::kSparse : SendTurn::Scope::kAll};
+                  may_send_burst(now, *woken) ? SendTurn::Scope::kSparse : SendTurn::Scope::kAll};
 }
 
 void SessionTable::set_deadline(const Session& session, std::optional<Instant> at) {
