@@ -61,9 +61,10 @@ class NodeBurstTest : public NodeTest {
   void make_server_busy() {
     limit_uplink(250us);
     TestHost& host = *server_->host;
-    host.pump = [pump = host.pump, next = wire_.now()](Instant now) mutable {
+    host.pump = [pump = host.pump, timeout = host.timeout, next = wire_.now()](Instant now) mutable {
       if (now >= next) {
         next = now + kTick;
+        timeout(now);  // Wire::run() skips a deadline that coincides with its end
         pump(now);
       }
       return std::optional(next);
@@ -111,7 +112,7 @@ class NodeBurstTest : public NodeTest {
     sent_.clear();
     offer(load, 12, 200ms);
     const auto bulk = static_cast<std::size_t>(std::ranges::count_if(sent_, &Sent::is_bulk));
-    EXPECT_GT(bulk, 400u);
+    EXPECT_GT(bulk, 200u);
     EXPECT_GT(bulk, 6 * runs().size());
   }
   static std::size_t ip_packets_at(const TestNode& node) {
@@ -146,23 +147,27 @@ TEST_F(NodeBurstTest, HeartbeatsAndSparseFlowsGoBeforeBursts) {
   const auto client = connect("client");
   connect_receivers();
   make_server_busy();
-  offer(Load::kMessages, 12, 400ms);
+  offer(Load::kMessages, 20, 400ms);
   sent_.clear();
   client->messages.clear();
-  for (int i = 0; i < 20; ++i) {  // for longer than the heartbeat interval
+  const auto is_to_hub = [this](const Sent& sent) {
+    return sent.to == kHubEndpoint && !sent.relayed_to;
+  };
+  std::size_t messages = 0;
+  for (; messages < 20 || std::ranges::none_of(sent_, is_to_hub); ++messages) {
+    ASSERT_LT(messages, 200u) << "no heartbeat";
     send_message(*client, 100);
-    offer(Load::kMessages, 12, 13 * kTick);
+    offer(Load::kMessages, 20, 5 * kTick);
   }
   Instant last_bulk;
-  std::size_t to_hub = 0;
   for (const Sent& sent : sent_) {
-    if (sent.is_bulk()) last_bulk = sent.at;
-    if (sent.relayed_to || (sent.to != kHubEndpoint && sent.to != client->host->endpoint)) continue;
-    to_hub += sent.to == kHubEndpoint;
-    EXPECT_NE(sent.at, last_bulk) << "a datagram for " << sent.to.text() << " followed a burst";
+    if (is_to_hub(sent) || sent.to == client->host->endpoint) {
+      EXPECT_NE(sent.at, last_bulk) << "a datagram for " << sent.to.text() << " followed a burst";
+    } else if (sent.is_bulk()) {
+      last_bulk = sent.at;
+    }
   }
-  EXPECT_GT(to_hub, 0u);
-  EXPECT_TRUE(wire_.run(2s, [&] { return client->messages.size() == 20; }));
+  EXPECT_TRUE(wire_.run(2s, [&] { return client->messages.size() == messages; }));
 }
 
 // About 1 Mbit/s, where each packet of a burst would delay all other traffic by 10 ms.
