@@ -61,7 +61,8 @@ class NodeBurstTest : public NodeTest {
   void make_server_busy() {
     limit_uplink(250us);
     TestHost& host = *server_->host;
-    host.pump = [pump = host.pump, timeout = host.timeout, next = wire_.now()](Instant now) mutable {
+    host.pump = [pump = host.pump, timeout = host.timeout,
+                 next = wire_.now()](Instant now) mutable {
       if (now >= next) {
         next = now + kTick;
         timeout(now);  // Wire::run() skips a deadline that coincides with its end
