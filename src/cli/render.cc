@@ -423,26 +423,33 @@ std::string access_lines(const std::optional<doc::Access>& access) {
   return out;
 }
 
-std::string client_lines(const doc::WhyClient& client) {
+std::string client_lines(const doc::Why& report) {
+  const doc::WhyClient& client = *report.client;
   std::string out = client.name + "  " + or_dash(client.address) + "  WireGuard client of " +
                     client.gateway + (client.online ? ", online\n" : ", offline\n");
-  out +=
-      "ports: it has no Id, so listeners and embedded nodes refuse its connections\n"
-      "  -> to let it reach a listener, run on a member: ginnel forward ADDRESS:PORT NODE:PORT\n";
+  if (report.away || (report.hub && report.hub->state != PeerState::kOnline))
+    out += "its gateway " + client.gateway + " is down\n";
   for (const doc::Route& route : client.routes) {
     out += "its route " + route.range + " via " + route.via +
            (route.note.empty() ? "" : ": " + route.note) + "\n";
   }
-  return client.stale_export ? out + render_stale_export(*client.stale_export) : out;
+  if (client.stale_export) out += render_stale_export(*client.stale_export);
+  return out + access_lines(report.access) +
+         "note: it can use the ordinary servers of hosts; Ginnel's own listeners and embedded "
+         "nodes "
+         "refuse it, because it has no Id\n"
+         "  -> to let it reach one of those, run on a member: ginnel forward ADDRESS:PORT "
+         "NODE:PORT\n";
 }
 
 std::string path_report(const doc::Why& report, const Style& style) {
   const doc::PeerName& peer = report.peer;
   std::string out = report.name ? render_name_lookup(*report.name) : "";
-  if (report.client) out += client_lines(*report.client);
+  if (report.client) out += client_lines(report);
+  // For a client, the rest describes its gateway.
+  const std::string access = report.client ? "" : access_lines(report.access);
   if (report.route) out += route_lines(*report.route);
-  if (!out.empty() && peer.id.is_nil())
-    return out + access_lines(report.access) + denial_lines(report.refused, style);
+  if (!out.empty() && peer.id.is_nil()) return out + access + denial_lines(report.refused, style);
   out += peer.name + "  " + or_dash(peer.address) + "  " + path_text(report.path) + "\n";
   if (report.hub) out += move_line(*report.hub);
   out += ping_loss_line(report) + repair_line(report.repair) + userspace_lines(report);
@@ -453,7 +460,7 @@ std::string path_report(const doc::Why& report, const Style& style) {
     out += "limit: the relay limits this node to " + rate_text(static_cast<double>(*rate)) +
            "bit/s across all relayed peers (hub.relay_rate or relay.rate)\n";
   }
-  out += access_lines(report.access) + denial_lines(report.refused, style);
+  out += access + denial_lines(report.refused, style);
   if (report.away) out += offline_text(*report.away, style) + "\n";
   if (report.hub && report.hub->state != PeerState::kOnline) {
     out +=

@@ -104,8 +104,29 @@ def test_client_gets_the_office_and_its_gateway_does_not(office):
     assert f"its route {OFFICE} via {office.router.name}" in hub.cli("why", "phone")
     assert f"is {SERVER}\n{SERVER} " in hub.cli("why", "a.apps.example")
     assert "access: no rule" in hub.cli("why", "router")
+    assert f"route {OFFICE} via {office.router.name}: own" in office.router.cli("why", SERVER)
+    # The gateway's own users must not borrow the phone's access to the resolver.
+    with pytest.raises(NodeFailed, match=f"(?s)this node has no route or no rule.*run this test on {office.router.name}"):
+        hub.cli("policy", "test", "phone", "git.corp.example", "icmp")
+    for target, reason in (("phone", "is a WireGuard client"), ("a.apps.example", "is a DNS name"),
+                           ("router", f"use {office.router.name}:PORT")):
+        with pytest.raises(NodeFailed, match=reason):
+            hub.cli("forward", "9000", f"{target}:80")
     with pytest.raises(NodeFailed, match="is reserved"):
         hub.cli("req", office.router.name, "ginnel.dns", "x")
+
+    office.router.stop()
+    wait_for("the router is missed", lambda: f"via {office.router.name}: the router is down" in hub.cli("why", "phone"))
+    with pytest.raises(NodeFailed, match=f"their router {office.router.name} is down"):
+        hub.cli("policy", "test", "phone", "git.corp.example", "icmp")
+
+
+def test_denial_cites_every_close_rule(office):
+    office.apply(f'allow = [{{from = ["role=a"], to = ["{OFFICE}"], what = ["*"]}}, '
+                 f'{{from = ["role=b"], to = ["{OFFICE}"], what = ["tcp/22"]}}, '
+                 f'{{from = ["hub"], to = ["{OFFICE}"], what = ["icmp"]}}]\n')
+    assert office.test("hub", SERVER, "tcp/22")["reason"].endswith(
+        ": rule 3 allows only icmp; rule 1 allows it only from role=a; rule 2 allows it only from role=b")
 
 
 def test_client_resolves_through_its_assigned_exit_node(office):

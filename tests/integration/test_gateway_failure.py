@@ -6,6 +6,7 @@ import pytest
 
 from support.daemon import root_key
 from support.host_lab import CAFE, EXIT_ANSWER, HUB, Lab, assert_reaches
+from support.mesh import NodeFailed
 from support.polling import wait_for
 from support.probes import can_ping, query_dns
 from support.wireguard_go import WireGuardGo
@@ -93,9 +94,13 @@ def test_hub_reports_a_lost_gateway_while_it_has_clients(lab):
     lab.laptop.stop()
     offline = wait_for("the gateway is missed", problem)
     assert (offline["severity"], offline["subject"]) == ("error", f"node {gateway}") and "phone" in offline["text"]
+    assert f", offline\nits gateway {gateway} is down\n" in lab.hub.cli("why", "phone")
     lab.laptop.up()
     wait_for("the error clears", lambda: not problem())
     lab.hub.cli("revoke", gateway)
     wait_for("the orphan is reported", lambda: "no longer a member" in problem().get("text", ""))
+    for command in (["why", "phone"], ["policy", "test", "phone", "hub", "icmp"], ["policy", "test", "hub", "phone", "icmp"]):
+        with pytest.raises(NodeFailed, match="(?s)gateway is no longer a member.*wg export phone --replace --via"):
+            lab.hub.cli(*command)
     lab.hub.cli("revoke", "phone")
     wait_for("a gateway without clients is not missed", lambda: not problem())

@@ -18,6 +18,7 @@
 #include "io/linux/descriptor_limit.h"
 #include "io/resolve.h"
 #include "runtime/config_file.h"
+#include "runtime/local_api/percent_encoding.h"
 
 namespace ginnel::cli {
 namespace {
@@ -84,6 +85,21 @@ Result<std::unique_ptr<ForwardRuntime>, Error> start_forward_runtime(const Conte
       .loop = *std::move(loop), .client = (*node)->client(), .node = Node(*std::move(node))});
 }
 
+// `status` and `why` also know WireGuard clients and DNS names, so "no such peer" would be untrue.
+Error explain_unknown_target(const Context& context, const Arguments& arguments,
+                             const std::string& host, Error error) {
+  if (error.code != Errc::kUnknownPeer) return error;
+  const auto why =
+      fetch<doc::Why>(context, arguments, {"GET", "/v1/why/" + local_api::percent_encoded(host)});
+  if (!why || (!why->client && !why->name)) return error;
+  error.text = "forward: " + host + (why->client ? " is a WireGuard client" : " is a DNS name") +
+               ", and forward needs the name of a node";
+  const bool is_node = !why->client && !why->route && !why->peer.name.empty();
+  return {error.code, error.text,
+          is_node ? "use " + why->peer.name + ":PORT"
+                  : "connect to it directly; `ginnel why " + host + "` shows its address"};
+}
+
 Outcome run_forward(Context& context, const Arguments& arguments) {
   const auto local = parse_local_endpoint(arguments.positional[0]);
   const PeerPort remote = split_host_port(arguments.positional[1]);
@@ -100,7 +116,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
         usage("forward", "the second argument must be PEER:PORT, not " + arguments.positional[1]));
   }
   if (const auto checked = check_domain(context, arguments, remote.host); !checked)
-    return Fail(checked.error());
+    return Fail(explain_unknown_target(context, arguments, remote.host, checked.error()));
   auto running = start_forward_runtime(context, arguments);
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
@@ -108,7 +124,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
     if (is_any_target(remote.host) || state.node.diagnostics().path(remote.host).get()) return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: no peer named " + remote.host, "ginnel peers"});
   });
-  if (!known) return known;
+  if (!known) return Fail(explain_unknown_target(context, arguments, remote.host, known.error()));
   auto listener = io::TcpListener::open(*local);
   if (!listener) return Fail(listener.error());
   const Endpoint bound = (*listener)->local();

@@ -55,6 +55,30 @@ Result<acl::Principal, Error> find_destination(node::Node& node, const std::stri
                     "specify a node, an address or internet"});
 }
 
+Error ended_error(const std::string& name, Wall end) {
+  return {Errc::kUnknownPeer, name + "'s access ended at " + rfc3339(end),
+          "an admin can extend it: ginnel nodes set " + name + " --until DATE"};
+}
+
+// Such a client keeps its name and its addresses, because an admin can restore it.
+std::optional<Error> suspended_client(const node::Node& node, const PeerSpec& spec) {
+  const node::WgClientList& clients = node.clients();
+  if (spec.address ? !clients.holds(*spec.address) : !clients.holder_of_name(spec.name))
+    return std::nullopt;
+  for (const records::WgClientState& client : records::wg_clients(node.authority())) {
+    const bool is_meant = spec.address ? std::ranges::count(client.addresses, *spec.address) > 0
+                                       : client.name == spec.name;
+    if (!is_meant || clients.holder_of_name(client.name) != client.id) continue;
+    if (const Wall end = records::end_of(client.tenure); end <= io::wall())
+      return ended_error(client.name, end);
+    if (!client.is_orphaned) break;
+    return Error{Errc::kUnknownPeer,
+                 client.name + " is a WireGuard client whose gateway is no longer a member",
+                 "an admin can move it: ginnel wg export " + client.name + " --replace --via NODE"};
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 PolicyApi::PolicyApi(Daemon& daemon)
@@ -117,9 +141,9 @@ std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
                          const records::Provenance& from) -> std::optional<Error> {
     const Wall end = records::end_of(node_.authority().tenure_of(from));
     if (io::wall() < end) return std::nullopt;
-    return Error{Errc::kUnknownPeer, name + "'s access ended at " + rfc3339(end),
-                 "an admin can extend it: ginnel nodes set " + name + " --until DATE"};
+    return ended_error(name, end);
   };
+  if (auto suspended = suspended_client(node_, spec)) return suspended;
   const node::Pins& pins = node_.pins();
   const auto holder = spec.address ? pins.holder_of(*spec.address) : pins.holder_of_name(spec.name);
   if (const auto* pin = pins.find(spec.id.value_or(holder.value_or(Id()))))
@@ -173,14 +197,14 @@ Result<doc::PolicyVerdict, Error> PolicyApi::find_verdict(
     const doc::PolicyTestRequest& request, const std::optional<NameLookup::Answer>& name,
     const acl::Service& service) const {
   const auto from = find_source(request.from);
-  if (!from) return Fail(from.error());
+  if (!from) return Fail(ended_access(request.from).value_or(from.error()));
   Result<doc::PolicyVerdict, Error> out = doc::PolicyVerdict();
   if (name) {
     out = test_traffic(node_, *from, *name, service);
   } else if (const auto to = find_destination(node_, request.to, service)) {
     out = test_traffic(node_, *from, *to, service);
   } else {
-    return Fail(to.error());
+    return Fail(ended_access(request.to).value_or(to.error()));
   }
   for (const std::string& end : {request.to, request.from}) {
     const auto ended = ended_access(end);

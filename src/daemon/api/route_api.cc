@@ -220,6 +220,16 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   if (best)
     out.route.advertised =
         route_row(daemon_, *best, manager ? manager->broken() : std::map<Prefix, Error>());
+  // A router reaches its own subnets directly, whatever wider ranges others offer.
+  const auto& own = daemon_.config().routes.advertise;
+  int longest = best ? best->range.length : 0;
+  for (std::size_t i = 0; i < own.size() && !is_tunneled; ++i) {
+    const Prefix& range = own[i].range;
+    if (is_exit(range) || range.length < longest || !covers(range, Prefix::host(*address)))
+      continue;
+    longest = range.length;
+    out.route.advertised = route_rows({})[i];  // the own routes come first
+  }
   if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
   out.route.address = address->text();
   out.route.device = interface;

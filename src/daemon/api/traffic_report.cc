@@ -1,14 +1,20 @@
 #include "daemon/api/traffic_report.h"
 
 #include "base/internet.h"
+#include "daemon/route_manager.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
+#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {
 
 std::string member_name(const node::Node& node, const Id& id) {
   return node::router_principal(node, id).text();
+}
+
+bool is_down(const node::Node& node, const Id& id) {
+  return id != node.self().id && is_router_down(node, lookup_peer(node, id));
 }
 
 acl::Principal principal_at(const node::Node& node, const Address& address) {
@@ -57,6 +63,42 @@ std::string resolution_problem(const node::Node& node, const acl::Principal& fro
                        : from.text() + " cannot query a resolver of " + name.name + ": " + first;
 }
 
+// A gateway could ask on behalf of its client, but any local user may run a test, and would gain
+// the client's access to the resolver. The name is therefore resolved with this node's own access.
+Error unanswered_error(const node::Node& node, const acl::Principal& from,
+                       const NameLookup::Answer& name) {
+  const std::string text = from.text() + " may query the resolvers of " + name.name + ", but ";
+  const std::string by_address = "test the host's address instead of its name";
+  const acl::Principal self = node.access().principal_of(node.self().id);
+  bool may_query = false;
+  std::vector<Id> routers;
+  for (const Endpoint& resolver : name.resolvers) {
+    const auto check = [&](const acl::Principal& source, std::uint8_t protocol) {
+      return node::check_reachability(node, source, principal_at(node, resolver.address),
+                                      acl::Service::ip(protocol, resolver.port));
+    };
+    const node::TrafficVerdict own = check(self, acl::kTcp);  // as NameLookup asks
+    may_query |= own.is_reachable() || (!own.range && is_public(resolver.address));
+    for (const Id& id : check(from, acl::kUdp).routers) routers.push_back(id);
+  }
+  const auto online =
+      std::ranges::find_if(routers, [&](const Id& id) { return !is_down(node, id); });
+  if (!routers.empty() && online == routers.end()) {
+    const std::string router = member_name(node, routers.front());
+    return {Errc::kUnreachable, text + "their router " + router + " is down",
+            "ginnel why " + router};
+  }
+  if (may_query)
+    return {Errc::kUnreachable, text + "this node gets no answer from them", by_address};
+  return {Errc::kUnreachable,
+          text +
+              "this node has no route or no rule to query them over TCP, so it cannot look up "
+              "the address to test",
+          online == routers.end() || *online == self.id
+              ? by_address
+              : "run this test on " + member_name(node, *online) + ", or " + by_address};
+}
+
 }  // namespace
 
 doc::PolicyVerdict test_traffic(const node::Node& node, const acl::Principal& from,
@@ -88,12 +130,7 @@ Result<doc::PolicyVerdict, Error> test_traffic(const node::Node& node, const acl
   doc::PolicyVerdict out = best.value_or(doc::PolicyVerdict());
   out.name = to.document();
   out.name_problem = resolution_problem(node, from, to);
-  if (out.name_problem.empty() && to.is_unanswered) {
-    return Fail(Error{Errc::kUnreachable,
-                      from.text() + " may query the resolvers of " + to.name +
-                          ", but this node gets no answer from them",
-                      "test the host's address instead of its name"});
-  }
+  if (out.name_problem.empty() && to.is_unanswered) return Fail(unanswered_error(node, from, to));
   if (out.name_problem.empty() && to.addresses.empty())
     out.name_problem = to.name + " has no address";
   out.reachable = out.reachable && out.name_problem.empty();
@@ -126,8 +163,9 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
   if (!client.addresses.empty()) out.address = client.addresses.front().text();
   out.gateway = member_name(node, client.gateway);
   const node::Session* tunnel = node.wg_clients().tunnel_of(client);
+  // A gateway's last report outlives it.
   out.online = tunnel ? node::WgClientManager::is_online(io::now(), *tunnel)
-                      : node.routes().is_reported_online(client);
+                      : node.routes().is_reported_online(client) && !is_down(node, client.gateway);
 
   const acl::NetworkPolicy& policy = node.access().network().policy();
   const node::ClientRoutes routes =
@@ -143,7 +181,10 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
     out.routes.push_back({range.text(), out.gateway, "active", ""});
   for (const node::RouteEntry& entry : routes.table().entries()) {
     if (!entry.is_accepted || entry.conflict) continue;
-    out.routes.push_back({entry.range.text(), member_name(node, entry.router), "active", ""});
+    const bool is_blocked = is_down(node, entry.router);
+    out.routes.push_back({entry.range.text(), member_name(node, entry.router),
+                          is_blocked ? "blocked" : "active",
+                          is_blocked ? "the router is down" : ""});
     served.push_back(entry.range);
   }
   for (const AcceptRule& rule : routes.settings().policy.accept) {

@@ -7,8 +7,9 @@
 namespace ginnel::acl {
 namespace {
 
-// Longer lists are truncated.
+// Longer lists of either are truncated.
 constexpr std::size_t kSelectorsShown = 8;
+constexpr std::size_t kRulesShown = 3;
 
 template <class Selector>
 std::string format_selectors(const std::vector<Selector>& selectors) {
@@ -21,22 +22,37 @@ std::string format_selectors(const std::vector<Selector>& selectors) {
   return out;
 }
 
-// Describes a rule that matches on two of its three fields, or returns an empty string.
-std::string closest_rule(const Rules& rules, const Principal& from, const Principal& to,
-                         const Service& service) {
-  const auto rule = [](std::size_t i) { return ": rule " + std::to_string(i + 1) + " allows "; };
+// Describes the rules that match on two of their three fields, or returns an empty string. Several
+// may, and the first is not necessarily the one that was meant to allow the traffic.
+std::string closest_rules(const Rules& rules, const Principal& from, const Principal& to,
+                          const Service& service) {
+  std::vector<std::string> for_source, for_others, for_everyone, to_others;
   for (std::size_t i = 0; i < rules.size(); ++i) {
-    if (!rules[i].covers(service) || !any_matches(rules[i].to, to)) continue;
-    return rule(i) + "it only from " + format_selectors(rules[i].from);
+    const Rule& rule = rules[i];
+    const auto add = [&](std::vector<std::string>& group, const char* text, const auto& selectors) {
+      if (group.size() > kRulesShown) return;
+      group.push_back("rule " + std::to_string(i + 1) + text + format_selectors(selectors));
+    };
+    if (rule.connects(from, to)) {
+      add(has_kind(rule.from, PrincipalSelector::Kind::kAny) ? for_everyone : for_source,
+          " allows only ", rule.what);
+    } else if (rule.covers(service) && any_matches(rule.to, to)) {
+      add(for_others, " allows it only from ", rule.from);
+    } else if (rule.covers(service) && any_matches(rule.from, from)) {
+      add(to_others, " allows it only to ", rule.to);
+    }
   }
-  for (std::size_t i = 0; i < rules.size(); ++i) {
-    if (rules[i].connects(from, to)) return rule(i) + "only " + format_selectors(rules[i].what);
+  std::vector<std::string> cited = std::move(for_source);
+  for (const std::string& text : for_others) cited.push_back(text);
+  for (const std::string& text : for_everyone) cited.push_back(text);
+  if (cited.empty()) cited = std::move(to_others);
+  std::string out;
+  for (std::size_t i = 0; i < cited.size(); ++i) {
+    if (i == kRulesShown) return out + "; …";
+    out += i == 0 ? ": " : "; ";
+    out += cited[i];
   }
-  for (std::size_t i = 0; i < rules.size(); ++i) {
-    if (!rules[i].covers(service) || !any_matches(rules[i].from, from)) continue;
-    return rule(i) + "it only to " + format_selectors(rules[i].to);
-  }
-  return "";
+  return out;
 }
 
 // Returns the end of a denied connection that lacks only the approval of its name, or null.
@@ -82,7 +98,7 @@ std::string Policy::explain(RuleSource set, const Principal& from, const Princip
   if (const Principal* node = find_unapproved(rules(set), from, to, service))
     return printable(text + ": " + unapproved_name_text(*node));
   if (service.is_network_wide()) return printable(text + " to *");
-  return printable(text + " to " + to.text() + closest_rule(rules(set), from, to, service));
+  return printable(text + " to " + to.text() + closest_rules(rules(set), from, to, service));
 }
 
 }  // namespace ginnel::acl
