@@ -281,10 +281,13 @@ TEST_F(NodeLinkRepairTest, SparsePeersLeaveBufferForBulkPeer) {
     ASSERT_TRUE(wire_.run(20s, [&] { return sees_online(*other, "bob"); }));
     send_between(*other, *hub_, 5, 5ms);
   }
-  send_to(*hub_, 2000, 1ms);
+  // Alice knew a shorter path, so her congestion controller would take the new delay for a queue.
+  const auto bulk = join_and_start("bulk");
+  ASSERT_TRUE(wire_.run(20s, [&] { return sees_online(*bulk, "bob"); }));
+  send_between(*bulk, *hub_, 2000, 1ms);
   hub_->events.clear();
   const std::uint32_t first = sent_;
-  send_to(*hub_, 2000, 1ms);
+  send_between(*bulk, *hub_, 2000, 1ms);
   wire_.run(3s, [] { return false; });
   EXPECT_EQ(arrived_from(first, *hub_).size(), 2000u);
 }
