@@ -241,6 +241,14 @@ class PeerBudget {
   }
 
   std::size_t send_bytes() const { return send_bytes_; }
+  // What all streams of the node buffer, as far as it concerns this peer: its own grant counts, but
+  // those of other peers do not. Paused streams would otherwise fill the grant unnoticed.
+  std::size_t competing_send_bytes() const {
+    return node_budget_.send_bytes() + std::min(send_bytes_, send_granted());
+  }
+  std::size_t competing_window_bytes() const {
+    return node_budget_.window_bytes() + std::min(window_bytes_, receive_granted());
+  }
   void mark_exhausted() { node_budget_.mark_exhausted(); }
   const MemoryBudget& node() const { return node_budget_; }
 

@@ -205,7 +205,7 @@ void KcpReceiveStream<Decoder>::update_throttle() {
     is_throttled_ = false;
   } else if (backlog_bytes() >= kStreamBacklogBytes) {
     is_throttled_ |=
-        budget_.node().window_bytes() > stored_cost_ + ready_bytes_ + kByteStreamPressureBytes;
+        budget_.competing_window_bytes() > stored_cost_ + ready_bytes_ + kByteStreamPressureBytes;
   }
 }
 

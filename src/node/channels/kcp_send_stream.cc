@@ -18,6 +18,11 @@ KcpSendStream::KcpSendStream(std::uint32_t number, KcpStreamKey key, ConstBytes 
   unsent_.message = queued_.begin();
 }
 
+// The reader may never read. Many such streams would each leave a whole first window at both ends.
+void KcpSendStream::set_first_window(std::uint16_t segments) {
+  if (!is_under_pressure()) window_end_ = kcp::Sn(segments);
+}
+
 void KcpSendStream::set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy) {
   const std::uint64_t bdps = is_lossy ? kWindowBdps + 2 : kWindowBdps;
   const std::size_t base = is_lossy ? kLossyWindowMax : kChannelWindowMax;
@@ -32,7 +37,7 @@ void KcpSendStream::set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy) {
 
 bool KcpSendStream::is_under_pressure() const {
   if (budget_.send_available() + charged_ < kPeerBytesMax / 2) return true;
-  return key_.is_stream() && budget_.node().send_bytes() > charged_ + kByteStreamPressureBytes;
+  return key_.is_stream() && budget_.competing_send_bytes() > charged_ + kByteStreamPressureBytes;
 }
 
 std::size_t KcpSendStream::window() const {

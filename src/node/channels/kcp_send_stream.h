@@ -64,8 +64,8 @@ class KcpSendStream {
   std::uint32_t number() const { return number_; }
   const KcpStreamKey& key() const { return key_; }
 
-  // Call before the first segment.
-  void set_first_window(std::uint16_t segments) { window_end_ = kcp::Sn(segments); }
+  // Call before the first segment. Has no effect while other streams buffer much.
+  void set_first_window(std::uint16_t segments);
   // Sizes the window as a multiple of the BDP, since each loss costs another RTT.
   void set_bdp(Instant now, std::size_t bdp_bytes, bool is_lossy);
   bool is_bulk() const { return outstanding_ > kSparseBytesMax; }
