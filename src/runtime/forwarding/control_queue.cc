@@ -129,7 +129,9 @@ void ControlQueue::Producer::commit() {
 // Instead, the more a subqueue holds, the more it must leave free, as in base/fair_share.h.
 bool ControlQueue::grow(Subqueue& subqueue, bool may_use_reserve) {
   const bool is_exempt = may_use_reserve || subqueue.buffers == 0;
-  const std::size_t must_leave = is_exempt ? 0 : kReservedBuffers + subqueue.buffers / 2;
+  const std::size_t leave_if_exempt = subqueue.is_flow ? kReservedBuffers / 2 : 0;
+  const std::size_t must_leave =
+      is_exempt ? leave_if_exempt : kReservedBuffers + subqueue.buffers / 2;
   if (pool_.available() <= must_leave) return false;
   auto* const buffer = new (pool_.acquire()) Buffer;
   (subqueue.back == nullptr ? subqueue.front : subqueue.back->next) = buffer;
@@ -141,8 +143,9 @@ bool ControlQueue::grow(Subqueue& subqueue, bool may_use_reserve) {
 void ControlQueue::mark_ready(Subqueue& subqueue) {
   if (std::exchange(subqueue.is_ready, true)) return;
   subqueue.next_ready = nullptr;
-  (first_ready_ == nullptr ? first_ready_ : last_ready_->next_ready) = &subqueue;
-  last_ready_ = &subqueue;
+  ReadyList& list = subqueue.is_flow ? ready_flows_ : ready_others_;
+  (list.first == nullptr ? list.first : list.last->next_ready) = &subqueue;
+  list.last = &subqueue;
 }
 
 // --- The control thread
@@ -178,8 +181,12 @@ bool ControlQueue::take_records() {
   for (Buffer* const buffer : finished_) pool_.release(buffer->memory());
   finished_.clear();
   records_.clear();
-  if (first_ready_ == nullptr) return false;
-  Subqueue& subqueue = *std::exchange(first_ready_, first_ready_->next_ready);
+  const bool takes_flow =
+      ready_others_.first == nullptr || (ready_flows_.first != nullptr && !last_took_flow_);
+  ReadyList& list = takes_flow ? ready_flows_ : ready_others_;
+  if (list.first == nullptr) return false;
+  last_took_flow_ = takes_flow;
+  Subqueue& subqueue = *std::exchange(list.first, list.first->next_ready);
   subqueue.is_ready = false;
   while (subqueue.front != nullptr && subqueue.front->taken < subqueue.front->committed) {
     if (records_.size() == kBatchBuffersMax) {

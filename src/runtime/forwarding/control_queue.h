@@ -8,8 +8,8 @@
 // Items are written once, into buffers from the node's pool, and are read in place. Each producer
 // has a subqueue per peer, and take() serves the subqueues in turn. A peer that sends more than the
 // control thread can handle therefore delays and loses only its own packets, and no producer waits.
-// Packets from the TUN device are further divided by flow. Items stay in order only within a
-// subqueue.
+// Packets from the TUN device are further divided by flow. However many flows there are, they get
+// only every second turn while other items wait. Items stay in order only within a subqueue.
 //
 // A mutex guards the lists. It is taken once per buffer or run of one peer's packets, and is never
 // held while they are copied. Allocates only in the constructor and in add_producer().
@@ -57,15 +57,21 @@ class ControlQueue {
     Buffer* front = nullptr;
     Buffer* back = nullptr;
     std::size_t buffers = 0;
-    bool is_ready = false;  // has committed items, and is on the ready list
+    bool is_flow = false;   // holds packets from the TUN device
+    bool is_ready = false;  // has committed items, and is on a ready list
     Subqueue* next_ready = nullptr;
+  };
+  struct ReadyList {
+    Subqueue* first = nullptr;
+    Subqueue* last = nullptr;
   };
 
  public:
-  // 16 MiB for all threads together. One peer can get 10 MiB, which holds a whole TCP window of
+  // 16 MiB for all threads together. One subqueue can get 10 MiB, which holds a whole TCP window of
   // Linux's default size, or what arrives at 1 Gbit/s while the control thread pauses for 70 ms.
   static constexpr std::size_t kBuffers = 1024;
   // Only an empty subqueue, or a report that is not repeated, may take one of the last buffers.
+  // The host's flows may take only half of them, so that a vote still finds one.
   static constexpr std::size_t kReservedBuffers = 64;
   // The limit for a subqueue that does not belong to authenticated peers.
   static constexpr std::size_t kSharedSubqueueBuffersMax = 64;
@@ -81,7 +87,7 @@ class ControlQueue {
   // The end of the queue that belongs to one forwarding thread. Not thread-safe.
   class Producer {
    public:
-    explicit Producer(ControlQueue& queue) : queue_(queue) {}
+    explicit Producer(ControlQueue& queue) : queue_(queue) { flows_.fill({.is_flow = true}); }
     Producer(const Producer&) = delete;
 
     // Adds an item, and returns its `size` bytes, which must be filled before the next call.
@@ -151,8 +157,9 @@ class ControlQueue {
 
   mutable std::mutex mutex_;
   BufferPool pool_{kBuffers};
-  Subqueue* first_ready_ = nullptr;
-  Subqueue* last_ready_ = nullptr;
+  ReadyList ready_flows_;
+  ReadyList ready_others_;
+  bool last_took_flow_ = false;
 
   // Control thread only.
   std::vector<Bytes> records_;     // the current batch, with one entry per buffer

@@ -98,6 +98,22 @@ TEST_F(ControlQueueTest, FloodFromTheHostDelaysNeitherAnotherFlowNorAnotherPeer)
   EXPECT_LE(batches_before(to_peer(2, 0)), ControlQueue::kFlowSubqueuesPerPeer);
 }
 
+TEST_F(ControlQueueTest, ManyFlowsFromTheHostNeitherDisplaceNorDelayReceivedFrames) {
+  for (std::uint32_t peer = 0; peer < 16; ++peer) {
+    for (std::uint32_t flow = 0; flow < ControlQueue::kFlowSubqueuesPerPeer; ++flow) {
+      fill({.kind = ControlItem::Kind::kTunPacket,
+            .event = {.peer = wireguard::PeerHandle(peer)},
+            .flow = flow});
+    }
+  }
+  ASSERT_TRUE(producer.push(from_peer(1, EventKind::kFrames)));
+  producer.flush({});
+  const auto is_received = [&] {
+    return queue.take().front()->kind == ControlItem::Kind::kReceived;
+  };
+  EXPECT_TRUE(is_received() || is_received());
+}
+
 TEST_F(ControlQueueTest, UnverifiedPacketsShareOneMebibyte) {
   EXPECT_GT(fill(from_peer(1, EventKind::kDatagram)), 0u);
   EXPECT_EQ(fill(from_peer(2, EventKind::kUnknownIndex)), 0u);
