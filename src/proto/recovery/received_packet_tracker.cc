@@ -28,17 +28,15 @@ bool ReceivedPacketTracker::insert(PacketNumber number) {
   if (index == range_count_ || ranges_[index].last + 1 < number) {  // starts a new range
     if (index == ranges_.size()) return true;                       // too old to track
     range_count_ = std::min(range_count_ + 1, ranges_.size());
-    for (std::size_t i = range_count_ - 1; i > index; --i) {
-      ranges_[i] = ranges_[i - 1];
-      repeats_left_[i] = repeats_left_[i - 1];
-    }
+    std::copy_backward(ranges_.begin() + static_cast<std::ptrdiff_t>(index),
+                       ranges_.begin() + static_cast<std::ptrdiff_t>(range_count_ - 1),
+                       ranges_.begin() + static_cast<std::ptrdiff_t>(range_count_));
     ranges_[index] = {number, number};
-    repeats_left_[index] = kTunables.recovery.range_repeats;
     return true;
   }
   Range& range = ranges_[index];
   if (range.first <= number && number <= range.last) return false;
-  repeats_left_[index] = kTunables.recovery.range_repeats;
+  range.repeats_left = kTunables.recovery.range_repeats;
   if (number == range.last + 1) {
     range.last = number;
     return true;
@@ -52,10 +50,9 @@ bool ReceivedPacketTracker::insert(PacketNumber number) {
 }
 
 void ReceivedPacketTracker::erase(std::size_t index) {
-  for (std::size_t i = index; i + 1 < range_count_; ++i) {
-    ranges_[i] = ranges_[i + 1];
-    repeats_left_[i] = repeats_left_[i + 1];
-  }
+  std::copy(ranges_.begin() + static_cast<std::ptrdiff_t>(index + 1),
+            ranges_.begin() + static_cast<std::ptrdiff_t>(range_count_),
+            ranges_.begin() + static_cast<std::ptrdiff_t>(index));
   --range_count_;
 }
 
@@ -79,9 +76,9 @@ std::size_t ReceivedPacketTracker::write_ack(Instant now, Bytes out) {
       (now - largest_received_at_) / AckFrame::kAckDelayUnit, 0, UINT16_MAX));
   ack.range_count = 0;
   std::size_t count = range_count_;
-  while (count > 1 && repeats_left_[count - 1] == 0) --count;
+  while (count > 1 && ranges_[count - 1].repeats_left == 0) --count;
   for (std::size_t i = 0; i < count; ++i) {
-    if (repeats_left_[i] > 0) --repeats_left_[i];
+    ranges_[i].repeats_left = std::max(ranges_[i].repeats_left - 1, 0);
     const PacketNumber length = ranges_[i].last - ranges_[i].first + 1;
     const PacketNumber gap = i + 1 < count ? ranges_[i].first - ranges_[i + 1].last - 1 : 1;
     AckFrame::Range& range = ack.ranges[ack.range_count++];

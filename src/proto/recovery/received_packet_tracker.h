@@ -40,6 +40,7 @@ class ReceivedPacketTracker {
   struct Range {
     PacketNumber first = 0;
     PacketNumber last = 0;
+    int repeats_left = kTunables.recovery.range_repeats;
   };
   bool insert(PacketNumber number);
   void erase(std::size_t index);
@@ -53,8 +54,6 @@ class ReceivedPacketTracker {
   std::array<Feedback, AckFrame::kFeedbackMax> feedback_{};
   std::size_t feedback_next_ = 0;
   std::array<Range, AckFrame::kRangesMax> ranges_{};  // descending, non-adjacent
-  // By index in ranges_. Within a Range, each would be padded to eight bytes.
-  std::array<std::uint8_t, AckFrame::kRangesMax> repeats_left_{};
   std::size_t range_count_ = 0;
   Instant largest_received_at_{};
   Instant last_ack_at_{};
