@@ -87,8 +87,8 @@ class MemoryBudget {
                         std::size_t receive_reserve_bytes = kReceiveReserveBytes,
                         const SharedBuffers* shared = nullptr)
       : limit_(limit_bytes),
-        reserve_(std::min(receive_reserve_bytes, limit_bytes)),
-        shared_(shared) {}
+        shared_(shared),
+        reserve_(static_cast<std::uint32_t>(std::min(receive_reserve_bytes, limit_bytes))) {}
 
   const SharedBuffers* shared() const { return shared_; }
 
@@ -135,11 +135,11 @@ class MemoryBudget {
   }
 
   std::size_t limit_;
-  std::size_t reserve_;
   const SharedBuffers* shared_;
   std::size_t send_bytes_ = 0;
   std::size_t receive_bytes_ = 0;
   std::size_t window_bytes_ = 0;
+  std::uint32_t reserve_;
   bool exhausted_ = false;
   bool freed_ = false;
 };

@@ -150,6 +150,7 @@ class KcpSendStream {
   static Position copy(const Segment& segment, Writer& out);
 
   const std::uint32_t number_;
+  kcp::Sn flight_start_;
   const KcpStreamKey key_;
   PeerBudget& budget_;
   Queue queued_;                   // not fully acknowledged
@@ -168,7 +169,6 @@ class KcpSendStream {
   std::uint64_t reported_offset_ = write_offset_;  // see take_progress()
   Instant progressed_at_;
   std::uint32_t path_window_ = 0;  // from set_bdp()
-  kcp::Sn flight_start_;
   bool owes_probe_ = false;
   bool closed_ = false;
 };

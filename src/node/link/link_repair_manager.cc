@@ -30,8 +30,12 @@ bool has_high_rtt(const Session& session, std::optional<Nanoseconds> rtt) {
   return rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
 }
 
+SessionLoad* load_of(const Session& session) {
+  return session.repair ? session.repair->load.get() : nullptr;
+}
+
 bool is_overruled(const Session& session, IpMode::Reason reason) {
-  return session.repair && session.repair->bypass.overrules(reason);
+  return load_of(session) && load_of(session)->bypass.overrules(reason);
 }
 
 SessionRepair& repair_of(Session& session) {
@@ -74,7 +78,7 @@ void retire_link(SessionTable& sessions, SessionRepair& repair) {
 bool LinkRepairManager::push(Instant now, Session& session, ConstBytes packet,
                              std::optional<Nanoseconds> rtt) {
   if (!session.is_ready()) return false;
-  if (session.repair) session.repair->ip_bytes += packet.size();
+  if (SessionLoad* load = load_of(session)) load->ip_bytes += packet.size();
   if (shaper_.shapes_ip(session)) add_reason(now, session, IpMode::kHubRate, rtt);
   if (needs_precaution(session, rtt)) add_reason(now, session, IpMode::kPrecaution, rtt);
   if (!session.is_managed() || packet.size() > tunnel_arq::Sender::kPacketBytesMax) return false;
@@ -162,12 +166,19 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
     return pair->receive_stats().packets >= kTunables.meter.packets_min;
   };
   // A one-way sender receives little more than loss reports, which must bring repair back.
-  const bool is_aside = session.repair && session.repair->bypass.is_aside();
+  const bool is_aside = load_of(session) && load_of(session)->bypass.is_aside();
   if (!is_aside && std::ranges::none_of(session.key_pairs, is_busy)) return;
-  if (!repair_of(session).meter.is_due(now)) return;
-  check_benefit(now, session, rtt);
-  check_saturation(now, session, rtt);
-  const auto losses = session.repair->meter.sample(
+  SessionRepair& repair = repair_of(session);
+  if (!repair.meter.is_due(now)) return;
+  repair.demand.update(now, session.tx_total());
+  const bool has_load =
+      session.is_managed() || repair.demand.rate >= kTunables.mode.saturation_rate_min;
+  if (has_load && !repair.load) repair.load = std::make_unique<SessionLoad>();
+  if (repair.load) {
+    check_benefit(now, session, rtt);
+    check_saturation(now, session, rtt);
+  }
+  const auto losses = repair.meter.sample(
       now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
       session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
   if (losses && session.hello.was_ever_accepted()) {
@@ -179,21 +190,22 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
 void LinkRepairManager::check_benefit(Instant now, Session& session,
                                       std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
+  BypassPolicy& bypass = repair.load->bypass;
   measure_offloaded_rate(now);
   const BypassPolicy::Sample sample{
-      .ip_bytes = repair.ip_bytes + session.traffic->sent_bytes.load(),
+      .ip_bytes = repair.load->ip_bytes + session.traffic->sent_bytes.load(),
       .total_bytes = session.tx_total() + session.rx_total(),
       .rtt = rtt.value_or(kTunables.mode.default_rtt),
       .is_managed = session.is_managed(),
       .is_repairing = repair.mode.has(IpMode::kLoss),
       .last_loss = repair.last_loss,
       .loss_reported_at = repair.loss_reported_at};
-  switch (repair.bypass.update(now, sample, load_)) {
+  switch (bypass.update(now, sample, load_)) {
     case BypassPolicy::Change::kNone: return;
     case BypassPolicy::Change::kStepAside: {
       IpMode mode = repair.mode;
       for (const IpMode::Reason reason : {IpMode::kLoss, IpMode::kSaturated, IpMode::kPrecaution}) {
-        if (repair.bypass.overrules(reason)) mode.remove(reason);
+        if (bypass.overrules(reason)) mode.remove(reason);
       }
       set_mode(now, session, mode);
       break;
@@ -210,7 +222,7 @@ void LinkRepairManager::measure_offloaded_rate(Instant now) {
   offloaded_rate_at_ = now;
   double total = 0;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (session->repair) total += session->repair->bypass.offloaded_rate(now);
+    if (const SessionLoad* load = load_of(*session)) total += load->bypass.offloaded_rate(now);
   }
   load_.set_offloaded_rate(now, total);
 }
@@ -220,8 +232,7 @@ void LinkRepairManager::measure_offloaded_rate(Instant now) {
 void LinkRepairManager::check_saturation(Instant now, Session& session,
                                          std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
-  repair.demand.update(now, session.tx_total());
-  const Instant since = std::exchange(repair.saturated_since, std::nullopt).value_or(now);
+  const Instant since = std::exchange(repair.load->saturated_since, std::nullopt).value_or(now);
   if (repair.demand.rate < kTunables.mode.saturation_rate_min ||
       repair.demand.rate > kTunables.mode.saturation_rate_max || rtt < kTunables.mode.lan_rtt_max ||
       !can_manage(session) || is_overruled(session, IpMode::kSaturated))
@@ -232,7 +243,7 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
   const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kTunables.mode.standing_queue_min ||
                             now - path.saturated_at < kTunables.meter.sample_interval;
   if (!is_saturated || path.min_rtt < kTunables.mode.lan_rtt_max) return;
-  repair.saturated_since = since;
+  repair.load->saturated_since = since;
   if (session.is_managed() || now - since >= kTunables.mode.saturation_time_min)
     add_reason(now, session, IpMode::kSaturated, rtt);
 }
@@ -257,7 +268,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
   SessionRepair& repair = repair_of(session);
   repair.loss_reported_at = repair.last_loss = now;
   if (is_overruled(session, IpMode::kLoss)) {
-    repair.bypass.on_loss_report();
+    repair.load->bypass.on_loss_report();
     repair.info.loss = loss;  // in case the traffic slows down
     return;
   }

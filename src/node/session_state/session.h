@@ -112,13 +112,19 @@ struct SessionRelay {
   std::vector<RelayBinding> bindings;  // at most kPeerRelaysPerSession
 };
 
+// The part of SessionRepair that only sessions with more than a trickle of traffic need.
+struct SessionLoad {
+  std::optional<Instant> saturated_since;
+  std::uint64_t ip_bytes = 0;  // sent through the control thread
+  BypassPolicy bypass;
+};
+
 // Owned by LinkRepairManager.
 struct SessionRepair {
   std::unique_ptr<PeerLink> link;          // freed while idle
   recovery::PacketNumber next_number = 0;  // saved from a freed link
   IpMode mode;
   std::optional<Instant> next_review;  // set while managed and active
-  std::optional<Instant> saturated_since;
   Instant loss_reported_at;
   std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
   Instant last_loss;                         // reported by the peer or detected here
@@ -128,8 +134,7 @@ struct SessionRepair {
   RepairInfo info;                // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
-  std::uint64_t ip_bytes = 0;  // sent through the control thread
-  BypassPolicy bypass;
+  std::unique_ptr<SessionLoad> load;  // created lazily
 };
 
 // A hub has many idle sessions, so empty members must not allocate. Queues are lists because an

@@ -19,8 +19,8 @@ struct ThroughputMeter {
   float rate = 0;  // bytes per second, between the last two updates
 
  private:
-  Instant updated_at_{-1};
   CounterDelta bytes_;
+  Instant updated_at_{-1};
 };
 
 }  // namespace ginnel::node
