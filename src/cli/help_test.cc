@@ -119,7 +119,7 @@ TEST(Help, CoversAllErrorCodes) {
   }
 }
 TEST(Help, CoversAllDoctorCodes) {
-  EXPECT_EQ(check_codes().size(), 20u);
+  EXPECT_EQ(check_codes().size(), 21u);
   for (const std::string_view code : check_codes()) {
     const auto text = help_on(code);
     ASSERT_TRUE(text) << code;

@@ -178,9 +178,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
     check_benefit(now, session, rtt);
     check_saturation(now, session, rtt);
   }
-  const auto losses = repair.meter.sample(
-      now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
-      session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
+  const auto losses =
+      repair.meter.sample(now, session.key_pairs, std::max(overflow_at_, session.last_trial()),
+                          session.has_detour() ? kTunables.meter.stray_loss_rate : 0);
   if (losses && session.hello.was_ever_accepted()) {
     (void)sessions_.push_frame(session, *losses);
     wake(session);
