@@ -69,6 +69,8 @@ void retire_link(SessionTable& sessions, SessionRepair& repair) {
   repair.next_number = repair.link->path().next_number();
   sessions.retire(std::move(repair.link));
   repair.next_review.reset();
+  // The measurements are as stale as the link's, unless the traffic has only bypassed it.
+  if (repair.load && !repair.load->bypass.is_aside()) repair.load.reset();
 }
 
 }  // namespace
