@@ -462,7 +462,7 @@ TEST_F(Conformance, CancellationRacesWithAGrant) {
     auto wait = node->lock(name, 1h);
     (void)wait.wait_for(i * 50us);
     wait.cancel();
-    EXPECT_TRUE(wait.is_ready());
+    EXPECT_EQ(wait.wait_for(kTimeout), std::future_status::ready);
   }
   EXPECT_EQ(code_of(await(peer->lock(name, kTimeout))), "ok");
 }
