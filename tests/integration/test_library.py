@@ -97,7 +97,7 @@ def test_calls_are_pipelined(shared_hub, exit_stack):
     client, response = attach(shared_hub, exit_stack)
     assert response.startswith(b"HTTP/1.1 101")
     client.sendall(b"".join(call(number) for number in range(100)))
-    expected = b"".join(sized(struct.pack("<BQB", COMPLETED, number, 0) + b"C" + bytes(26) + NO_HEADERS)
+    expected = b"".join(sized(struct.pack("<BQB", COMPLETED, number, 0) + b"C" + bytes(26) + NO_HEADERS + bytes(8))
                         for number in range(100))
     with client.makefile("rb") as frames:
         assert frames.read(len(expected)) == expected
