@@ -494,7 +494,7 @@ TEST_F(NodeLinkRepairTest, OneWaySenderReturnsToRepair) {
     if (i < 100) send_between(*bob_, *alice_, 1, 10ms);
     if (i >= 100) wire_.run(10ms, [] { return false; });
   }
-  ASSERT_TRUE(session.repair && session.repair->bypass.is_aside());
+  ASSERT_TRUE(session.repair && session.repair->load && session.repair->load->bypass.is_aside());
   set_loss(0.05);
   send(800);
   EXPECT_TRUE(session.is_managed());
