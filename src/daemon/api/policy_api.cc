@@ -177,7 +177,8 @@ void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Res
   }
   const auto respond = [=, this](const std::optional<NameLookup::Answer>& name) {
     const auto verdict = find_verdict(request, name, *service);
-    verdict ? responder.ok(doc::encode(*verdict)) : responder.fail(verdict.error());
+    if (!verdict) return responder.fail(verdict.error());
+    responder.ok(doc::encode(*verdict));
   };
   // Messages and streams are addressed to members, without DNS.
   if (service->kind != acl::Service::Kind::kIp || request.to == "internet")

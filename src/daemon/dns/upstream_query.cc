@@ -53,7 +53,8 @@ void UpstreamQuery::try_next() {
   const Instant now = io::now();
   loop_.set(alarm_, now + (deadline_ - now) / remaining);
   const auto on_relayed = [this](ConstBytes response) {
-    is_response(response) ? handle_response(response) : handle_no_response();
+    if (!is_response(response)) return handle_no_response();
+    handle_response(response);
   };
   if (relay_) relayed_ = relay_(resolver, transport_, request_, on_relayed);
   if (relayed_) return;

@@ -105,7 +105,7 @@ struct Server {
 
 std::vector<Transfer> eight(const Transfer& transfer) { return std::vector<Transfer>(8, transfer); }
 
-TEST(BypassPolicy, TrafficThatIgnoresLossLeavesSaturatedThreadForGood) {
+TEST(BypassPolicy, TrafficThatIgnoresLossLeavesSaturatedThreadPermanently) {
   Server server{eight({.managed = 40, .unaided = 100, .loss = 0.001})};
   server.warm_up();
   server.run(5s);
