@@ -11,6 +11,10 @@ markdown_extensions:
       permalink: true
 nav:
   - index.md
+  - Tutorials:
+      - tutorials/servers-in-several-countries.md
+      - tutorials/small-company.md
+      - tutorials/service.md
   - Guides:
       - guides/install.md
       - guides/two-hosts.md

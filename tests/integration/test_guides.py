@@ -1,4 +1,4 @@
-"""Runs the commands in docs/guides. support/guides.py describes the format."""
+"""Runs the commands in docs/guides and docs/tutorials. support/guides.py describes the format."""
 import os
 import re
 import subprocess
@@ -24,10 +24,11 @@ REQUIRED_PROGRAMS = {
     "ssh-and-a-database": ["ssh", "dropbear", "redis-cli"],
     "wireguard-clients": ["wg", "wireguard-go"],
 }
-# Every other guide must define a lab and contain runnable blocks.
+# Every other guide or tutorial must define a lab and contain runnable blocks.
 NOT_RUNNABLE = {"container", "durable-send", "etcd", "go", "gossip", "install", "job-queue", "library", "testing"}
+PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md")])
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
-          for path in sorted(SOURCE_DIR.glob("docs/guides/*.md")) if path.stem not in NOT_RUNNABLE]
+          for path in PAGES if path.stem not in NOT_RUNNABLE]
 
 
 @pytest.mark.parametrize("path", GUIDES)

@@ -1,4 +1,4 @@
-"""Runs the code blocks of docs/guides verbatim in the lab.
+"""Runs the code blocks of docs/guides and docs/tutorials verbatim in the lab.
 
 A guide starts with HTML comments that describe its topology:
 
@@ -13,7 +13,7 @@ those of nat.py. The first such site is 203.0.113.10 and has the LAN 192.168.10.
 first host as its hub. On the hosts of `users` (optional), commands do not run as root.
 
 Each host has its own /etc, /run, /var/lib and PID namespace. All hosts share a working directory, so
-tokens and files need no copying. Any block other than these four kinds fails the test:
+tokens and files need no copying. Any block other than these five kinds fails the test:
 
     ```console
     alice$ ginnel ping bob -c 1        Must exit with 0.
@@ -28,6 +28,8 @@ tokens and files need no copying. Any block other than these four kinds fails th
     <!-- test                          Like `console`, for setup that is hidden from the reader.
     bob$ python3 -m http.server   # until ^C
     -->
+
+    ```text                            A diagram, which is skipped.
 
     <!-- not run: REASON -->           Skips the block that starts on the next line.
 """
@@ -101,7 +103,7 @@ def parse_steps(text):
 def blocks_of(text):
     """Yields the steps of each block."""
     for block in BLOCK.finditer(text):
-        if block["skip"]:
+        if block["skip"] or block["info"] == "text":
             continue
         if block["hidden"] or block["info"] == "console":
             yield parse_steps(block["hidden"] or block["shown"])
