@@ -2,7 +2,7 @@ add_subdirectory(gateway)
 
 ginnel_module(daemon COLD
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
-    node_cluster.cc node_events.cc node_web_ui.cc route_coverage.cc route_manager.cc
+    node_cluster.cc node_events.cc node_web_ui.cc network_planner.cc route_coverage.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc
     dns_relay.cc overlay_dns.cc api/name_lookup.cc api/policy_api.cc api/traffic_report.cc
     api/api_router.cc

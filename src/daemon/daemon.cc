@@ -359,9 +359,9 @@ void Daemon::open_routes() {
     spdlog::info("{}", text);
     emit(NodeEvents::plain("route", text, event_time()));
   };
-  routes_ = std::make_unique<RouteManager>(
+  routes_ = std::make_unique<NetworkPlanner>(
       engine_, *tun_, kill_switch_, *network_reconciler_, repairs_,
-      RouteManager::Callbacks{[this] { on_tun_addresses(); }, report_route});
+      NetworkPlanner::Callbacks{[this] { on_tun_addresses(); }, report_route});
   network_reconciler_->flush();
 }
 

@@ -12,11 +12,11 @@
 #include "daemon/drop_log.h"
 #include "daemon/etcd_backend.h"
 #include "daemon/log/log.h"
+#include "daemon/network_planner.h"
 #include "daemon/node_events.h"
 #include "daemon/overlay_dns.h"
 #include "daemon/port_manager.h"
 #include "daemon/route_coverage.h"
-#include "daemon/route_manager.h"
 #include "daemon/tun/tun_link.h"
 #include "io/linux/signals.h"
 #include "runtime/admin/admin_api.h"
@@ -79,7 +79,7 @@ class Daemon {
   bool is_userspace_peer(const Id& peer) const;
   gateway::Gateway& tcp_gateway() { return *gateway_; }
   // Null without a TUN device.
-  const RouteManager* routes() const { return routes_.get(); }
+  const NetworkPlanner* routes() const { return routes_.get(); }
   const KillSwitch& kill_switch() const { return reported_kill_switch_; }
   const NodeWebUi& web_ui() const { return *web_ui_; }
   const OverlayDns& overlay_dns() const { return overlay_dns_; }
@@ -179,7 +179,7 @@ class Daemon {
   std::optional<NftMonitor> ruleset_;
   NftCounters firewall_drops_;
   RepairLog repairs_{[this](const std::string& text) { report_host_change(text); }};
-  std::unique_ptr<RouteManager> routes_;  // null without a TUN device
+  std::unique_ptr<NetworkPlanner> routes_;  // null without a TUN device
   node::LookupWaiter lookups_;
   OverlayDns overlay_dns_{engine_, routes_, lookups_, [this] {
                             if (names_) names_->resume();

@@ -4,7 +4,7 @@
 
 #include "base/join_text.h"
 #include "daemon/host_network/time_servers.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "io/file.h"
 #include "io/linux/as_owner.h"
 #include "io/linux/port_owner.h"

@@ -1,4 +1,4 @@
-// Applies what the RouteManager wants to the kernel: the firewall, forwarding, routes, the kill
+// Applies what the NetworkPlanner wants to the kernel: the firewall, forwarding, routes, the kill
 // switch and the TUN device, in that order. Runs on a Reconciler's thread, and knows nothing of the
 // node. Destruction reverts all changes but a kill switch.
 #pragma once

@@ -1,7 +1,7 @@
 #include "daemon/overlay_dns.h"
 
 #include "base/internet.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "io/clock.h"
 #include "node/client_dns.h"
 
@@ -289,7 +289,7 @@ bool OverlayDns::is_exit_node() const {
 }
 
 bool OverlayDns::is_local_client(const Address& client) const {
-  using enum RouteManager::Origin;
+  using enum NetworkPlanner::Origin;
   return std::ranges::count(engine_.node().self().addresses, client) > 0 ||
          (routes_ && routes_->serves_guests() &&
           routes_->origin_of(client).value_or(kElsewhere) != kElsewhere);
@@ -297,7 +297,7 @@ bool OverlayDns::is_local_client(const Address& client) const {
 
 // A guest's bridge may be isolated on purpose, and forwarded queries can carry data out of it.
 bool OverlayDns::may_recurse(const Address& client) const {
-  using enum RouteManager::Origin;
+  using enum NetworkPlanner::Origin;
   return std::ranges::count(engine_.node().self().addresses, client) > 0 || !routes_ ||
          routes_->origin_of(client).value_or(kUnlistedGuest) != kUnlistedGuest;
 }

@@ -8,12 +8,12 @@
 
 namespace ginnel::daemon {
 
-class RouteManager;
+class NetworkPlanner;
 
 class OverlayDns {
  public:
   // `routes` is null while there is no TUN device. `resume` retries another server's queries.
-  OverlayDns(runtime::Engine& engine, const std::unique_ptr<RouteManager>& routes,
+  OverlayDns(runtime::Engine& engine, const std::unique_ptr<NetworkPlanner>& routes,
              node::LookupWaiter& lookups, std::function<void()> resume)
       : engine_(engine), routes_(routes), lookups_(lookups), resume_(std::move(resume)) {}
 
@@ -73,7 +73,7 @@ class OverlayDns {
   UpstreamQuery::Relay relay_for(const Address& client);
 
   runtime::Engine& engine_;
-  const std::unique_ptr<RouteManager>& routes_;
+  const std::unique_ptr<NetworkPlanner>& routes_;
   node::LookupWaiter& lookups_;
   const std::function<void()> resume_;
   std::set<std::string> awaited_;  // the members that queries are waiting for

@@ -2,7 +2,7 @@
 
 #include "base/internet.h"
 #include "base/printable.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "runtime/status/peers.h"
 
 namespace ginnel::daemon {

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/hub_errors.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "io/clock.h"
 #include "runtime/status/peers.h"
 

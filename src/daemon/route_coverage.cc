@@ -3,7 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/join_text.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/documents.h"
 #include "runtime/status/peers.h"
@@ -49,7 +49,7 @@ std::vector<AcceptRule> watched_assignments(const runtime::Engine& engine) {
 // outage as the nodes that saw the router leave.
 std::map<Prefix, std::set<Id>> absent_routers(const runtime::Engine& engine,
                                               std::vector<AcceptRule> rules) {
-  const node::RouteManager& routes = engine.node().routes();
+  const node::RouteSelector& routes = engine.node().routes();
   std::erase_if(rules, [&](const AcceptRule& rule) {
     return !rule.range || advertises(engine, *rule.range) || routes.find_conflict(*rule.range) ||
            routes.unknown_routers(rule.range).empty();

@@ -23,7 +23,7 @@ ginnel_module(node_admin COLD
 # Decides where packets go and which are allowed.
 ginnel_module(node_routing
   SOURCES acl/acl_enforcer.cc acl/network_rules.cc forwarding/connector.cc
-    forwarding/forwarding_table.cc routes/client_routes.cc routes/route_manager.cc
+    forwarding/forwarding_table.cc routes/client_routes.cc routes/route_selector.cc
     routes/route_policy.cc
     routes/route_table.cc routes/router_monitor.cc status/link_map.cc status/sighting_service.cc
     status/status_view.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
@@ -123,7 +123,7 @@ ginnel_test(node_test
     hub_server/enrollment_server_test.cc identity/epoch_test.cc
     identity/handshake_history_test.cc identity/pins_test.cc master/lock_client_test.cc
     master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
-    paths/path_manager_test.cc port_search/port_search_manager_test.cc routes/route_manager_test.cc
+    paths/path_manager_test.cc port_search/port_search_manager_test.cc routes/route_selector_test.cc
     session/authorization_test.cc session/backlog_test.cc session_state/hello_exchange_test.cc
     session_state/bypass_policy_test.cc session_state/hub_link_test.cc session_state/ip_mode_test.cc
     session_state/message_duplicator_test.cc session_state/peer_link_test.cc

@@ -105,8 +105,8 @@ class Node final : ChangeObserver,
   const KvService& kv() const { return *kv_; }
   WgClientManager& wg_clients() { return wg_clients_; }
   const WgClientManager& wg_clients() const { return wg_clients_; }
-  RouteManager& routes() { return routes_; }
-  const RouteManager& routes() const { return routes_; }
+  RouteSelector& routes() { return routes_; }
+  const RouteSelector& routes() const { return routes_; }
   const WgClientList& clients() const { return wg_clients_.clients(); }
   CertificateManager& certificate() { return certificate_; }
   const HubClient& hub_client() const { return hub_client_; }
@@ -384,7 +384,7 @@ class Node final : ChangeObserver,
   WgClientManager wg_clients_;
   ClientEndpointCache client_endpoints_;
   HealthReports health_;
-  RouteManager routes_;
+  RouteSelector routes_;
   Connector connector_;
   ForwardingTableBuilder table_builder_;
   dataplane::IcmpErrorGenerator icmp_;

@@ -4,7 +4,7 @@
 #include "node/acl/network_rules.h"
 #include "node/hub_client/hub_client.h"
 #include "node/master/election_manager.h"
-#include "node/routes/route_manager.h"
+#include "node/routes/route_selector.h"
 
 namespace ginnel::node {
 
@@ -13,7 +13,7 @@ class PeerResolver final : Component, public NameResolver {
   PeerResolver(const NodeContext& context, const LocalIdentity& identity, const TrustStore& trust,
                const NetworkRules& rules, AdmissionPolicy& admission, const RecordService& records,
                const HubClient& hub_client, const ElectionManager& election_manager,
-               const WgClientManager& wg_clients, const RouteManager& routes)
+               const WgClientManager& wg_clients, const RouteSelector& routes)
       : Component(context),
         directory_service_(context.services.directory),
         identity_(identity),
@@ -48,7 +48,7 @@ class PeerResolver final : Component, public NameResolver {
   const HubClient& hub_client_;
   const ElectionManager& election_manager_;
   const WgClientManager& wg_clients_;
-  const RouteManager& routes_;
+  const RouteSelector& routes_;
 };
 
 }  // namespace ginnel::node

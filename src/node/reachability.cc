@@ -52,7 +52,7 @@ class RouteTracer {
   std::vector<AcceptRule> used_by(const acl::Principal& member) const;
 
   const Node& node_;
-  const RouteManager& routes_;
+  const RouteSelector& routes_;
   TrafficVerdict& out_;
 };
 

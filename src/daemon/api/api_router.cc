@@ -30,7 +30,7 @@ std::optional<Error> network_failure(const Daemon& daemon) {
     failure->text = "cannot apply routes.kill_switch: " + failure->text;
     return failure;
   }
-  const RouteManager* const routes = daemon.routes();
+  const NetworkPlanner* const routes = daemon.routes();
   if (!routes) return std::nullopt;
   if (auto failure = routes->router_failure()) return failure;
   if (auto failure = routes->routes_failure()) return failure;

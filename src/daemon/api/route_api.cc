@@ -117,15 +117,15 @@ void RouteApi::respond(const Result<bool, Error>& changed,
 doc::RouteList RouteApi::listing() const {
   std::vector<doc::RouteList::Warning> warnings;
   std::map<Prefix, Error> broken;
-  if (const RouteManager* manager = daemon_.routes()) {
-    broken = manager->broken();
+  if (const NetworkPlanner* planner = daemon_.routes()) {
+    broken = planner->broken();
     const auto warn = [&](const Error& e) { warnings.push_back({e.text, doc::command_hint(e)}); };
-    for (const Error& problem : manager->forwarding_problems()) warn(problem);
-    for (const auto& [range, problem] : manager->blocked()) warn(problem);
+    for (const Error& problem : planner->forwarding_problems()) warn(problem);
+    for (const auto& [range, problem] : planner->blocked()) warn(problem);
     for (const auto& [range, problem] : broken) warn(problem);
-    for (const Error& problem : manager->problems()) warn(problem);
-    if (const auto problem = manager->missing_exit()) warn(*problem);
-    for (const Error& effect : manager->side_effects()) warn(effect);
+    for (const Error& problem : planner->problems()) warn(problem);
+    if (const auto problem = planner->missing_exit()) warn(*problem);
+    for (const Error& effect : planner->side_effects()) warn(effect);
   }
   if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {
     warnings.push_back({"without a TUN device, only the proxy and `ginnel nc` use routes",
@@ -136,12 +136,12 @@ doc::RouteList RouteApi::listing() const {
 
 std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& broken) const {
   const node::Node& node = daemon_.node();
-  const RouteManager* manager = daemon_.routes();
-  const bool forwards = manager && !manager->router_failure();
+  const NetworkPlanner* planner = daemon_.routes();
+  const bool forwards = planner && !planner->router_failure();
   std::vector<doc::Route> out;
   for (const AdvertisedRoute& own : daemon_.config().routes.advertise) {
     const char* state = !forwards                                ? "failed"
-                        : manager->blocked().contains(own.range) ? "blocked"
+                        : planner->blocked().contains(own.range) ? "blocked"
                                                                  : "own";
     out.push_back(
         {own.range.text(), node.self().name, state, own.masquerade ? "" : "no masquerading"});
@@ -180,7 +180,7 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
 
 std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& broken) const {
   if (!uses_exit(daemon_.engine())) return std::nullopt;
-  const RouteManager* manager = daemon_.routes();
+  const NetworkPlanner* planner = daemon_.routes();
   doc::Exit out{.state = "waiting", .kill_switch = daemon_.kill_switch().is_intact()};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
   if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
@@ -188,7 +188,7 @@ std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& br
     out.state = "proxy-only";
   }
   for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
-    if (!manager || !is_exit(entry.range) || entry.router != manager->exit_node()) continue;
+    if (!planner || !is_exit(entry.range) || entry.router != planner->exit_node()) continue;
     const doc::Route route = route_row(daemon_, entry, broken);
     out.via = route.via;
     if (out.state != "active") out.state = route.state;
@@ -198,12 +198,12 @@ std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& br
 
 std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target) const {
   const node::Node& node = daemon_.node();
-  const RouteManager* manager = daemon_.routes();
+  const NetworkPlanner* planner = daemon_.routes();
   const auto address = Address::parse(target);
   if (!address || any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
     return std::nullopt;
-  const std::string device = manager ? manager->device() : "userspace";
-  const std::string interface = manager ? manager->egress_interface(*address)
+  const std::string device = planner ? planner->device() : "userspace";
+  const std::string interface = planner ? planner->egress_interface(*address)
                                 : node.routes().has_route(*address) ? device
                                                                     : "";
   const bool is_tunneled = interface == device;
@@ -219,7 +219,7 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   Explanation out;
   if (best)
     out.route.advertised =
-        route_row(daemon_, *best, manager ? manager->broken() : std::map<Prefix, Error>());
+        route_row(daemon_, *best, planner ? planner->broken() : std::map<Prefix, Error>());
   // A router reaches its own subnets directly, whatever wider ranges others offer.
   const auto& own = daemon_.config().routes.advertise;
   int longest = best ? best->range.length : 0;
@@ -347,9 +347,9 @@ void RouteApi::start_change() {
   if (changes_.front().responder.cancelled()) return finish_change(false);
   const Edit edit = changes_.front().edit;
   const doc::RouteChange& request = changes_.front().request;
-  const RouteManager* manager = daemon_.routes();
+  const NetworkPlanner* planner = daemon_.routes();
   const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !daemon_.is_userspace());
-  if (needs_tun && !manager) {
+  if (needs_tun && !planner) {
     return finish_change(
         Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
                    "ginnel doctor"}));
@@ -369,13 +369,13 @@ void RouteApi::start_change() {
     // The route is withdrawn, but the old firewall would still forward for a peer that ignores
     // that.
     const bool has_withdrawn = edit == Edit::kRemove && after.advertise != before.advertise;
-    if (manager && has_withdrawn && manager->firewall_failure()) {
-      Error error = *manager->firewall_failure();
+    if (planner && has_withdrawn && planner->firewall_failure()) {
+      Error error = *planner->firewall_failure();
       error.text = "the route is withdrawn, but the firewall may still allow it: " + error.text;
       return finish_change(Fail(error));
     }
-    if (!manager || edit == Edit::kRemove) return finish_change(changed);
-    const auto failure = edit == Edit::kAdd ? manager->router_failure() : manager->routes_failure();
+    if (!planner || edit == Edit::kRemove) return finish_change(changed);
+    const auto failure = edit == Edit::kAdd ? planner->router_failure() : planner->routes_failure();
     if (!failure) return finish_change(changed);
     roll_back(*rewrite, *failure);
   });

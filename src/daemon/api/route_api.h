@@ -21,7 +21,7 @@ class RouteApi {
   void add_route(const doc::RouteChange& request, const local_api::Responder& responder);
   void accept_route(const doc::RouteChange& request, const local_api::Responder& responder);
   void remove_route(const doc::RouteChange& request, const local_api::Responder& responder);
-  // `broken` is the result of RouteManager::broken().
+  // `broken` is the result of NetworkPlanner::broken().
   std::vector<doc::Route> route_rows(const std::map<Prefix, Error>& broken) const;
   // Returns nullopt if no exit node is configured.
   std::optional<doc::Exit> exit_status(const std::map<Prefix, Error>& broken) const;

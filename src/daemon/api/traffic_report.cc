@@ -1,7 +1,7 @@
 #include "daemon/api/traffic_report.h"
 
 #include "base/internet.h"
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 #include "io/clock.h"
 #include "runtime/admin/calls.h"
 #include "runtime/status/peers.h"

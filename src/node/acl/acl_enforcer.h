@@ -12,7 +12,7 @@ namespace ginnel::node {
 class AclEnforcer final : Component, public ChannelAcl, public SharedStateAcl {
  public:
   AclEnforcer(const NodeContext& context, const LocalIdentity& own, const TrustStore& trust,
-              const RecordService& records, RouteManager& routes,
+              const RecordService& records, RouteSelector& routes,
               const ForwardingTableBuilder& tables, dataplane::IcmpErrorGenerator& icmp)
       : Component(context),
         names_(context.services.names),

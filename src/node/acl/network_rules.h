@@ -1,14 +1,14 @@
 // The network policy that is in effect on this node, as a view of the record set.
 #pragma once
 #include "node/replication/record_service.h"
-#include "node/routes/route_manager.h"
+#include "node/routes/route_selector.h"
 
 namespace ginnel::node {
 
 class NetworkRules : Component {
  public:
   NetworkRules(const NodeContext& context, const records::Authority& authority,
-               const RecordService& records, RouteManager& routes)
+               const RecordService& records, RouteSelector& routes)
       : Component(context),
         names_(context.services.names),
         directory_service_(context.services.directory),
@@ -45,7 +45,7 @@ class NetworkRules : Component {
   Service<DirectoryService> directory_service_;
   const records::Authority& authority_;
   const RecordService& records_;
-  RouteManager& routes_;
+  RouteSelector& routes_;
   records::RecordPtr latest_;
   records::RecordPtr in_effect_;
   records::Policy policy_;

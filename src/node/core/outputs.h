@@ -24,7 +24,7 @@ struct ForwardingChanges {
   std::set<Id> peers{};
   std::set<wireguard::PeerHandle> sessions{};
   std::set<Endpoint> contacts{};  // see SourceSelector
-  std::set<Prefix> ranges{};      // see RouteManager::ranges()
+  std::set<Prefix> ranges{};      // see RouteSelector::ranges()
 };
 
 class Outputs {
@@ -89,7 +89,7 @@ class Outputs {
   void range_changed(const Prefix& range) {
     if (forwarding_threads_) table_changes().ranges.insert(range);
   }
-  // For the RouteManager, which evaluates those again that are routers.
+  // For the RouteSelector, which evaluates those again that are routers.
   std::set<Id> take_changed_peers() { return std::exchange(changed_peers_, {}); }
   ForwardingChanges take_table_changes() { return std::exchange(table_changes_, {}); }
   bool has_acl_changes() const { return !acl_changes_.empty(); }

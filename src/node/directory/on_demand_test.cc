@@ -292,7 +292,7 @@ TEST_F(OnDemand, WatchesOnlyTheRoutersThatARuleSelects) {
   const Prefix subnet = *Prefix::parse("10.1.0.0/24");
   ASSERT_TRUE(hub_->node->admin().tag(wire_.now(), "router", {{"site", "a"}}, {}));
   router->node->routes().set_policy(wire_.now(), {.advertised = {subnet}});
-  RouteManager& routes = alice->node->routes();
+  RouteSelector& routes = alice->node->routes();
   const Id id = router->identity.id();
   for (const std::string& via : std::vector<std::string>{"router", "site=a", id.text()}) {
     routes.set_policy(wire_.now(), {.accept = {{subnet, "another"}}});

@@ -8,7 +8,7 @@
 #include "node/forwarding/connector.h"
 #include "node/link/link_repair_manager.h"
 #include "node/paths/path_manager.h"
-#include "node/routes/route_manager.h"
+#include "node/routes/route_selector.h"
 #include "node/wg_clients/wg_client_manager.h"
 
 namespace ginnel::node {
@@ -17,7 +17,7 @@ class ForwardingTableBuilder : Component {
  public:
   ForwardingTableBuilder(const NodeContext& context, const PathManager& paths,
                          const LinkRepairManager& link_repair, const WgClientManager& wg_clients,
-                         const RouteManager& routes, const Connector& connector,
+                         const RouteSelector& routes, const Connector& connector,
                          const SourceSelector& sources)
       : Component(context),
         admission_(context.services.admission),
@@ -75,7 +75,7 @@ class ForwardingTableBuilder : Component {
   const PathManager& paths_;
   const LinkRepairManager& link_repair_;
   const WgClientManager& wg_clients_;
-  const RouteManager& routes_;
+  const RouteSelector& routes_;
   const Connector& connector_;
   const SourceSelector& sources_;
   const dataplane::Destination no_session_{.mtu_bytes = config_.tun_mtu};

@@ -290,7 +290,7 @@ class RandomRoutes : public ManyRouters, public ::testing::WithParamInterface<in
   }
 
   std::vector<RouteEntry> compute_entries() const {
-    const RouteManager& routes = alice().routes();
+    const RouteSelector& routes = alice().routes();
     std::vector<RouteEntry> out;
     for (const auto& entry : alice().directory().peers()) {
       const Id& id = entry.first;
@@ -324,7 +324,7 @@ class RandomRoutes : public ManyRouters, public ::testing::WithParamInterface<in
   }
 
   void expect_same_routes() const {
-    const RouteManager& routes = alice().routes();
+    const RouteSelector& routes = alice().routes();
     const std::vector<RouteEntry> entries = compute_entries();
     ASSERT_TRUE(std::ranges::equal(routes.entries(), entries));
     std::map<Prefix, std::vector<Id>> ranges;

@@ -460,7 +460,7 @@ class RandomPolicies : public PolicyRoutes {
   // so they must pass on every packet for which a client's route differs.
   void check_forwarding_threads(const std::string& gateway, const std::string& client) {
     const dataplane::ForwardingTable table = at(gateway).forwarding_table();
-    const RouteManager& routes = at(gateway).routes();
+    const RouteSelector& routes = at(gateway).routes();
     const Address own = address_of(client);
     for (const std::string& text : hosts_) {
       const Address host = host_at(text);

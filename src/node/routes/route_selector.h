@@ -11,11 +11,11 @@
 
 namespace ginnel::node {
 
-class RouteManager : Component {
+class RouteSelector : Component {
  public:
-  RouteManager(const NodeContext& node, const TrustStore& trust,
-               const LocalEndpoints& local_endpoints, WgClientManager& wg_clients,
-               RecordService& records, const HealthReports& health)
+  RouteSelector(const NodeContext& node, const TrustStore& trust,
+                const LocalEndpoints& local_endpoints, WgClientManager& wg_clients,
+                RecordService& records, const HealthReports& health)
       : Component(node),
         names_(node.services.names),
         admission_(node.services.admission),

@@ -1,4 +1,4 @@
-#include "daemon/route_manager.h"
+#include "daemon/network_planner.h"
 
 #include "base/host_port.h"
 #include "base/internet.h"
@@ -156,8 +156,8 @@ Error route_conflict_error(const Prefix& range, const node::LocalRange& local) {
           "if these are different subnets, renumber one of them"};
 }
 
-RouteManager::RouteManager(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
-                           Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks)
+NetworkPlanner::NetworkPlanner(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
+                               Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks)
     : engine_(engine),
       tun_(tun),
       reconciler_(reconciler),
@@ -168,17 +168,17 @@ RouteManager::RouteManager(runtime::Engine& engine, TunLink& tun, KillSwitch& ki
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
-void RouteManager::set_network(const runtime::HostNetwork& network) {
+void NetworkPlanner::set_network(const runtime::HostNetwork& network) {
   network_ = network;
   update();
 }
 
-void RouteManager::update() {
+void NetworkPlanner::update() {
   update_desired_state();
   reconciler_.update();
 }
 
-void RouteManager::update_desired_state() {
+void NetworkPlanner::update_desired_state() {
   update_policy();
   report_router_changes();
   addresses_ = engine_.node().self().addresses;
@@ -187,17 +187,17 @@ void RouteManager::update_desired_state() {
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
 }
 
-void RouteManager::members_changed() {
+void NetworkPlanner::members_changed() {
   if (shares_overlay()) reconciler_.schedule();
 }
 
-void RouteManager::set_dns_addresses(std::set<Address> addresses) {
+void NetworkPlanner::set_dns_addresses(std::set<Address> addresses) {
   if (addresses == dns_addresses_) return;
   dns_addresses_ = std::move(addresses);
   if (serves_guests()) reconciler_.update();
 }
 
-Reconciler::Work RouteManager::plan() {
+Reconciler::Work NetworkPlanner::plan() {
   if (shares_overlay()) {
     update_desired_state();
   } else {
@@ -228,7 +228,7 @@ Reconciler::Work RouteManager::plan() {
   };
 }
 
-void RouteManager::handle_report(const NetworkApplier::Report& report) {
+void NetworkPlanner::handle_report(const NetworkApplier::Report& report) {
   const bool had_failed = router_failure().has_value();
   const bool has_new_addresses = report.addresses != report_.addresses;
   report_ = report;
@@ -244,7 +244,7 @@ void RouteManager::handle_report(const NetworkApplier::Report& report) {
   if (has_new_addresses) callbacks_.on_addresses();
 }
 
-NftCounters RouteManager::firewall_drops() const {
+NftCounters NetworkPlanner::firewall_drops() const {
   NftCounters out;
   for (const NftTable& table : report_.filter_tables) {
     for (const auto& [reason, packets] : table.drops()) out[reason] += packets;
@@ -252,7 +252,7 @@ NftCounters RouteManager::firewall_drops() const {
   return out;
 }
 
-void RouteManager::update_policy() {
+void NetworkPlanner::update_policy() {
   node::RoutePolicy policy{.accept = accept_rules(engine_)};
   for (const AdvertisedRoute& route : engine_.config().routes.advertise)
     policy.advertised.push_back(route.range);
@@ -272,7 +272,7 @@ void RouteManager::update_policy() {
 
 // With an exit rule, both address families are routed into the tunnel even when no exit node is
 // available, so that traffic cannot leak.
-TunnelScope RouteManager::tunnel_scope() const {
+TunnelScope NetworkPlanner::tunnel_scope() const {
   TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
   out.native_ipv6 = engine_.config().routes.native_ipv6;
   // Otherwise a LAN could capture their traffic by blocking the hubs.
@@ -296,7 +296,7 @@ TunnelScope RouteManager::tunnel_scope() const {
   return out;
 }
 
-Firewall RouteManager::desired_firewall() const {
+Firewall NetworkPlanner::desired_firewall() const {
   node::Node& node = engine_.node();
   Firewall out;
   out.scope = tunnel_scope();
@@ -326,14 +326,14 @@ Firewall RouteManager::desired_firewall() const {
   return out;
 }
 
-std::optional<Id> RouteManager::exit_node() const {
+std::optional<Id> NetworkPlanner::exit_node() const {
   for (const Prefix& all : {kAllIpv4, kAllIpv6}) {
     if (reported_routers_.contains(all)) return reported_routers_.at(all);
   }
   return std::nullopt;
 }
 
-void RouteManager::report_router_changes() {
+void NetworkPlanner::report_router_changes() {
   std::map<Prefix, Id> before = std::exchange(reported_routers_, {});
   for (const node::RouteEntry& entry : engine_.node().routes().entries()) {
     if (!is_in_use(engine_.node(), entry)) continue;
@@ -348,7 +348,7 @@ void RouteManager::report_router_changes() {
   }
 }
 
-void RouteManager::report_side_effects() {
+void NetworkPlanner::report_side_effects() {
   const std::set<std::string> before = std::exchange(reported_effects_, {});
   for (const auto& effects : {protection_problems(firewall_), side_effects()}) {
     for (const Error& effect : effects) {
@@ -359,7 +359,7 @@ void RouteManager::report_side_effects() {
   }
 }
 
-std::vector<Error> RouteManager::side_effects() const {
+std::vector<Error> NetworkPlanner::side_effects() const {
   std::vector<Error> out;
   for (const auto& [range, interface] : firewall_.host.overridden) {
     out.push_back({Errc::kAddressInUse,
@@ -401,7 +401,7 @@ std::vector<Error> RouteManager::side_effects() const {
   return out;
 }
 
-std::optional<RouteManager::Origin> RouteManager::origin_of(const Address& address) const {
+std::optional<NetworkPlanner::Origin> NetworkPlanner::origin_of(const Address& address) const {
   if (firewall_.host.trusted.empty()) return Origin::kElsewhere;
   const std::string name = egress_interface(address);
   const auto link = std::ranges::find(network_.interfaces, name, &io::Interface::name);
@@ -411,20 +411,20 @@ std::optional<RouteManager::Origin> RouteManager::origin_of(const Address& addre
                                                                          : Origin::kUnlistedGuest;
 }
 
-std::optional<Error> RouteManager::router_failure() const {
+std::optional<Error> NetworkPlanner::router_failure() const {
   if (engine_.config().routes.advertise.empty()) return std::nullopt;
   return error_with_context(
       report_.outcome.firewall ? report_.outcome.firewall : report_.outcome.forwarding,
       "cannot advertise routes");
 }
 
-std::optional<Error> RouteManager::routes_failure() const {
+std::optional<Error> NetworkPlanner::routes_failure() const {
   const bool could_leak = firewall_.scope.uses_exit && report_.outcome.firewall;
   return error_with_context(could_leak ? report_.outcome.firewall : report_.outcome.routes,
                             "cannot install accepted routes");
 }
 
-std::string RouteManager::egress_interface(const Address& destination) const {
+std::string NetworkPlanner::egress_interface(const Address& destination) const {
   const auto netlink = io::Netlink::open();
   const auto index = netlink ? (*netlink)->egress_interface(destination, 0) : std::nullopt;
   const auto link = std::ranges::find(network_.interfaces, index.value_or(io::InterfaceIndex()),
@@ -432,7 +432,7 @@ std::string RouteManager::egress_interface(const Address& destination) const {
   return link == network_.interfaces.end() ? "" : link->name;
 }
 
-std::map<Prefix, Error> RouteManager::broken() const {
+std::map<Prefix, Error> NetworkPlanner::broken() const {
   std::map<Prefix, Error> out;
   const auto look_up = [&](const Prefix& range, const Ranges& excluded) {
     const auto address = sample_address(range, excluded);
@@ -463,7 +463,7 @@ std::map<Prefix, Error> RouteManager::broken() const {
   return out;
 }
 
-std::vector<Error> RouteManager::forwarding_problems() const {
+std::vector<Error> NetworkPlanner::forwarding_problems() const {
   std::vector<Error> out;
   for (const auto& failure : {router_failure(), routes_failure(),
                               error_with_context(report_.outcome.firewall,
@@ -474,7 +474,7 @@ std::vector<Error> RouteManager::forwarding_problems() const {
   return out;
 }
 
-std::vector<Error> RouteManager::problems() const {
+std::vector<Error> NetworkPlanner::problems() const {
   std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
   std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
   for (const Address& address : firewall_.host.addresses) {
@@ -491,7 +491,7 @@ std::vector<Error> RouteManager::problems() const {
   return out;
 }
 
-std::optional<Error> RouteManager::missing_exit() const {
+std::optional<Error> NetworkPlanner::missing_exit() const {
   if (exit_node() || !uses_exit(engine_)) return std::nullopt;
   return Error{Errc::kUnreachable,
                "no accepted exit node is available, so this host has no internet access",

@@ -13,7 +13,7 @@
 
 namespace ginnel::daemon {
 
-class RouteManager {
+class NetworkPlanner {
  public:
   struct Callbacks {
     std::function<void()> on_addresses;                       // device_addresses() has changed
@@ -21,8 +21,8 @@ class RouteManager {
   };
 
   // `reconciler` must call plan(), and must be stopped before this object is destroyed.
-  RouteManager(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
-               Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks);
+  NetworkPlanner(runtime::Engine& engine, TunLink& tun, KillSwitch& kill_switch,
+                 Reconciler& reconciler, RepairLog& repairs, Callbacks callbacks);
 
   void set_network(const runtime::HostNetwork& network);
   // Call when the configuration or the node's addresses, routes or WireGuard clients change.

@@ -1,4 +1,4 @@
-#include "node/routes/route_manager.h"
+#include "node/routes/route_selector.h"
 
 #include "node/wg_clients/client_principal.h"
 
@@ -46,7 +46,7 @@ std::vector<Prefix> expected_ranges(const TrustStore& trust, const std::vector<A
 
 }  // namespace
 
-void RouteManager::set_policy(Instant now, RoutePolicy policy) {
+void RouteSelector::set_policy(Instant now, RoutePolicy policy) {
   if (policy == policy_) return;
   const bool has_new_rules = policy.accept != policy_.accept;
   policy_ = std::move(policy);
@@ -58,7 +58,7 @@ void RouteManager::set_policy(Instant now, RoutePolicy policy) {
   reconcile(now);
 }
 
-std::vector<Id> RouteManager::unknown_routers(const std::optional<Prefix>& range) const {
+std::vector<Id> RouteSelector::unknown_routers(const std::optional<Prefix>& range) const {
   std::vector<Id> out;
   for (const auto& [id, record] : advertisements_) {
     if (id == self_.id || directory_.find(id)) continue;
@@ -68,18 +68,18 @@ std::vector<Id> RouteManager::unknown_routers(const std::optional<Prefix>& range
   return out;
 }
 
-std::optional<LocalRange> RouteManager::find_conflict(const Prefix& range) const {
+std::optional<LocalRange> RouteSelector::find_conflict(const Prefix& range) const {
   const RoutePolicy policy = effective_policy();
   const LocalRange* conflict = policy.find_conflict(range);
   return conflict ? std::optional(*conflict) : std::nullopt;
 }
 
-bool RouteManager::selects(const AcceptRule& rule, const Id& node) const {
+bool RouteSelector::selects(const AcceptRule& rule, const Id& node) const {
   const Peer* peer = directory_.find(node);
   return peer && selects(rule, peer->record);
 }
 
-bool RouteManager::selects(const AcceptRule& rule, const PeerRecord& router) const {
+bool RouteSelector::selects(const AcceptRule& rule, const PeerRecord& router) const {
   if (const auto id = Id::parse(rule.via)) return router.has_id(*id);
   if (const auto holder = names_->holder_of(rule.via)) return holder->id == router.id;
   // A prediction can concern a router that this node has never met, and so has not pinned.
@@ -87,7 +87,7 @@ bool RouteManager::selects(const AcceptRule& rule, const PeerRecord& router) con
   return has_tag(router.tags, rule.via);
 }
 
-bool RouteManager::is_reported_online(const WgClientList::Client& client) const {
+bool RouteSelector::is_reported_online(const WgClientList::Client& client) const {
   const auto found = advertisements_.find(client.gateway);
   return found != advertisements_.end() &&
          std::ranges::count(advertisement_in(found->second).online_clients, client.id) > 0;
@@ -95,19 +95,19 @@ bool RouteManager::is_reported_online(const WgClientList::Client& client) const 
 
 // --- Lookup
 
-const ClientRoutes* RouteManager::routes_of(const Address& client) const {
+const ClientRoutes* RouteSelector::routes_of(const Address& client) const {
   const auto found = client_index_.find(client);
   return found == client_index_.end() ? nullptr : &client_routes_[found->second];
 }
 
-const RouteTable::Route* RouteManager::find_route(const Address& remote,
-                                                  const Address& client) const {
+const RouteTable::Route* RouteSelector::find_route(const Address& remote,
+                                                   const Address& client) const {
   const ClientRoutes* own = routes_of(client);
   return own ? own->find(table_, remote) : table_.find(remote);
 }
 
-std::optional<Id> RouteManager::next_hop(Instant now, const Address& destination,
-                                         const Address& client) {
+std::optional<Id> RouteSelector::next_hop(Instant now, const Address& destination,
+                                          const Address& client) {
   const RouteTable::Route* route = find_route(destination, client);
   if (!route || route->second.all.empty()) return std::nullopt;
   const Routers& routers = route->second;
@@ -115,13 +115,13 @@ std::optional<Id> RouteManager::next_hop(Instant now, const Address& destination
   return routers.current;
 }
 
-bool RouteManager::is_allowed_source(const Id& node, const Address& source,
-                                     const Address& client) const {
+bool RouteSelector::is_allowed_source(const Id& node, const Address& source,
+                                      const Address& client) const {
   const RouteTable::Route* route = find_route(source, client);
   return route && std::ranges::count(route->second.all, node) > 0;
 }
 
-std::vector<Prefix> RouteManager::client_scope() const {
+std::vector<Prefix> RouteSelector::client_scope() const {
   std::set<Prefix> out;
   for (const ClientRoutes& routes : client_routes_) {
     for (const Prefix& range : routes.scope()) out.insert(range);
@@ -131,14 +131,14 @@ std::vector<Prefix> RouteManager::client_scope() const {
 
 // --- Prediction
 
-std::vector<Prefix> RouteManager::advertised_by(const Id& node) const {
+std::vector<Prefix> RouteSelector::advertised_by(const Id& node) const {
   if (node == self_.id) return policy_.advertised;
   const auto found = advertisements_.find(node);
   return found == advertisements_.end() ? std::vector<Prefix>()
                                         : advertisement_in(found->second).routes;
 }
 
-std::vector<Id> RouteManager::advertisers_of(const Address& address) const {
+std::vector<Id> RouteSelector::advertisers_of(const Address& address) const {
   const auto has_address = [&](const Prefix& range) {
     return !is_exit(range) && covers(range, Prefix::host(address));
   };
@@ -150,7 +150,7 @@ std::vector<Id> RouteManager::advertisers_of(const Address& address) const {
 }
 
 // In a large network, most routers are known only by the certificate in their advertisement.
-std::optional<PeerRecord> RouteManager::describe_router(const Id& id) const {
+std::optional<PeerRecord> RouteSelector::describe_router(const Id& id) const {
   if (id == self_.id) return self_;
   if (const Peer* peer = directory_.find(id)) return peer->record;
   const auto found = advertisements_.find(id);
@@ -159,8 +159,8 @@ std::optional<PeerRecord> RouteManager::describe_router(const Id& id) const {
       *records::parse_certificate(found->second->as<records::Routes>().certificate));
 }
 
-void RouteManager::predict_entries(const RoutePolicy& policy, const Id& owner,
-                                   RouteTable& table) const {
+void RouteSelector::predict_entries(const RoutePolicy& policy, const Id& owner,
+                                    RouteTable& table) const {
   for (const auto& [id, record] : advertisements_) {
     const auto is_wanted = [&](const Prefix& range) {
       return std::ranges::any_of(policy.accept,
@@ -172,8 +172,8 @@ void RouteManager::predict_entries(const RoutePolicy& policy, const Id& owner,
   table.commit([](const Id&) { return true; });
 }
 
-RouteTable RouteManager::predict_routes(const Id& node,
-                                        const std::vector<AcceptRule>& assigned) const {
+RouteTable RouteSelector::predict_routes(const Id& node,
+                                         const std::vector<AcceptRule>& assigned) const {
   if (node == self_.id) return table_;
   RoutePolicy policy{.advertised = advertised_by(node)};
   policy.accept = without_advertised(assigned, policy.advertised);
@@ -186,8 +186,8 @@ RouteTable RouteManager::predict_routes(const Id& node,
   return out;
 }
 
-ClientRoutes RouteManager::predict_client_routes(const Id& gateway,
-                                                 std::vector<AcceptRule> assigned) const {
+ClientRoutes RouteSelector::predict_client_routes(const Id& gateway,
+                                                  std::vector<AcceptRule> assigned) const {
   ClientRoutes out;
   out.configure(client_settings(gateway, std::move(assigned)));
   predict_entries(out.settings().policy, gateway, out.table());
@@ -196,7 +196,7 @@ ClientRoutes RouteManager::predict_client_routes(const Id& gateway,
 
 // --- Node events
 
-void RouteManager::schedule_reconcile(Instant now) {
+void RouteSelector::schedule_reconcile(Instant now) {
   if (advertisements_.empty() && table_.empty() && policy_.advertised.empty() &&
       wg_clients_.recorded().empty())
     return;
@@ -204,7 +204,7 @@ void RouteManager::schedule_reconcile(Instant now) {
       earlier(next_reconcile_, std::max(now, kReconcileLimit.next_allowed(reconcile_bucket_)));
 }
 
-void RouteManager::handle_network_policy(Instant now, const acl::NetworkPolicy& policy) {
+void RouteSelector::handle_network_policy(Instant now, const acl::NetworkPolicy& policy) {
   acl::NetworkPolicy next{.routes = policy.routes};
   if (!policy.routes.empty()) next.groups = policy.groups;
   if (next == assignments_) return;
@@ -213,12 +213,12 @@ void RouteManager::handle_network_policy(Instant now, const acl::NetworkPolicy& 
   schedule_reconcile(now);
 }
 
-void RouteManager::handle_allowlist_changed(Instant now) {
+void RouteSelector::handle_allowlist_changed(Instant now) {
   mark_all_stale();
   schedule_reconcile(now);
 }
 
-void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
+void RouteSelector::handle_records(Instant now, const RecordChanges& changes) {
   if (changes.affects_trust) {
     load_all_advertisements(now);
     return schedule_reconcile(now);
@@ -235,7 +235,7 @@ void RouteManager::handle_records(Instant now, const RecordChanges& changes) {
 
 // Any member can advertise routes. One that this node neither knows nor expects must not cost it a
 // reconciliation, and is evaluated if it enters the directory.
-void RouteManager::load_advertisement(const Id& id) {
+void RouteSelector::load_advertisement(const Id& id) {
   const auto matters = [&](const records::RecordPtr& record) {
     const auto expects = [&](const ClientRoutes& routes) {
       return !expected_ranges(trust_, routes.settings().policy.accept, id, record).empty();
@@ -251,7 +251,7 @@ void RouteManager::load_advertisement(const Id& id) {
   if (matters(record)) stale_.insert(id);
 }
 
-void RouteManager::load_all_advertisements(Instant now) {
+void RouteSelector::load_all_advertisements(Instant now) {
   mark_all_stale();
   advertisements_.clear();
   const records::RecordSet& set = trust_.authority().set();
@@ -264,7 +264,7 @@ void RouteManager::load_all_advertisements(Instant now) {
 }
 
 // Those of this node and of its clients.
-std::vector<const AcceptRule*> RouteManager::all_rules() const {
+std::vector<const AcceptRule*> RouteSelector::all_rules() const {
   std::vector<const AcceptRule*> out;
   for (const AcceptRule& rule : policy_.accept) out.push_back(&rule);
   for (const ClientRoutes& routes : client_routes_) {
@@ -274,7 +274,7 @@ std::vector<const AcceptRule*> RouteManager::all_rules() const {
 }
 
 // The watches follow from the rules and the admins' records, so no member can add itself to them.
-void RouteManager::watch_routers(Instant now) {
+void RouteSelector::watch_routers(Instant now) {
   std::set<directory::Key> keys;
   for (const AcceptRule* rule : all_rules()) keys.insert(router_key(*rule));
   for (const WgClientList::Client& client : wg_clients_.recorded())
@@ -282,11 +282,11 @@ void RouteManager::watch_routers(Instant now) {
   directory_service_->set_routers(now, std::move(keys));
 }
 
-void RouteManager::mark_all_stale() {
+void RouteSelector::mark_all_stale() {
   for (const auto& [id, record] : advertisements_) stale_.insert(id);
 }
 
-void RouteManager::mark_changed_peers_stale() {
+void RouteSelector::mark_changed_peers_stale() {
   for (const Id& id : out_.take_changed_peers()) {
     if (advertisements_.contains(id)) stale_.insert(id);
   }
@@ -294,7 +294,7 @@ void RouteManager::mark_changed_peers_stale() {
 
 // A router can gain or lose a name without any change to its own entry, as when a WireGuard client
 // takes the name, or the policy starts to require an approval for it.
-void RouteManager::mark_name_holders_stale() {
+void RouteSelector::mark_name_holders_stale() {
   for (const AcceptRule* rule : all_rules()) {
     const Id holder = names_->holder_of(rule->via).value_or(NameHolder()).id;
     const Id before = std::exchange(holders_[rule->via], holder);
@@ -303,7 +303,7 @@ void RouteManager::mark_name_holders_stale() {
 }
 
 // A node without routes or online WireGuard clients signs nothing.
-void RouteManager::advertise(Instant now) {
+void RouteSelector::advertise(Instant now) {
   const wire::RouteAdvertisement next{policy_.advertised, wg_clients_.online_clients(now)};
   const records::RecordPtr last = trust_.authority().current<records::Routes>(self_.id);
   const bool is_same = next == (last ? advertisement_in(last) : wire::RouteAdvertisement());
@@ -318,7 +318,7 @@ void RouteManager::advertise(Instant now) {
     advertisements_[self_.id] = record;
 }
 
-void RouteManager::handle_timeout(Instant now) {
+void RouteSelector::handle_timeout(Instant now) {
   mark_changed_peers_stale();
   if (!stale_.empty()) schedule_reconcile(now);
   if (const auto end = wg_clients_.next_end(); end && *end <= wall(now)) reconcile(now);
@@ -328,7 +328,7 @@ void RouteManager::handle_timeout(Instant now) {
 
 // --- Reconciliation
 
-void RouteManager::reconcile(Instant now) {
+void RouteSelector::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   wg_clients_.reconcile(now);
   advertise(now);
@@ -346,7 +346,7 @@ void RouteManager::reconcile(Instant now) {
   publish_changes(now);
 }
 
-RoutePolicy RouteManager::effective_policy() const {
+RoutePolicy RouteSelector::effective_policy() const {
   RoutePolicy out = policy_;
   for (const Prefix& range : local_endpoints_.overlay())
     out.local.push_back({range, "for the overlay"});
@@ -357,7 +357,7 @@ RoutePolicy RouteManager::effective_policy() const {
   return out;
 }
 
-void RouteManager::update_local_state() {
+void RouteSelector::update_local_state() {
   if (RoutePolicy policy = effective_policy(); policy != applied_) {
     applied_ = std::move(policy);
     std::set<Prefix> local;
@@ -374,7 +374,7 @@ void RouteManager::update_local_state() {
   table_.set_gateways(std::move(gateways));
 }
 
-void RouteManager::update_clients(Instant now) {
+void RouteSelector::update_clients(Instant now) {
   std::vector<acl::Principal> served;
   for (const auto& [name, client] : wg_clients_.clients().all()) {
     if (!assignments_.routes.empty() && wg_clients_.tunnel_of(client))
@@ -397,7 +397,7 @@ void RouteManager::update_clients(Instant now) {
 }
 
 // A table whose rules are still in use is kept, so that its clients stay with their routers.
-void RouteManager::group_clients() {
+void RouteSelector::group_clients() {
   std::vector<ClientRoutes> before = std::exchange(client_routes_, {});
   client_index_.clear();
   for (const acl::Principal& client : *grouped_clients_) {
@@ -417,8 +417,8 @@ void RouteManager::group_clients() {
   }
 }
 
-ClientRoutes::Settings RouteManager::client_settings(const Id& gateway,
-                                                     std::vector<AcceptRule> assigned) const {
+ClientRoutes::Settings RouteSelector::client_settings(const Id& gateway,
+                                                      std::vector<AcceptRule> assigned) const {
   ClientRoutes::Settings out;
   out.policy = {.advertised = advertised_by(gateway), .accept = std::move(assigned)};
   for (const Prefix& range : local_endpoints_.overlay())
@@ -430,7 +430,7 @@ ClientRoutes::Settings RouteManager::client_settings(const Id& gateway,
   return out;
 }
 
-void RouteManager::update_router(const Id& id) {
+void RouteSelector::update_router(const Id& id) {
   const PeerRecord* router = nullptr;
   bool is_pending = false;
   const auto found = advertisements_.find(id);
@@ -458,8 +458,8 @@ void RouteManager::update_router(const Id& id) {
   }
 }
 
-std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy,
-                                                      const PeerRecord& router) const {
+std::vector<RouteEntry> RouteSelector::evaluate_routes(const RoutePolicy& policy,
+                                                       const PeerRecord& router) const {
   const auto selects_router = [&](const AcceptRule& rule) { return selects(rule, router); };
   std::vector<RouteEntry> out;
   for (const Prefix& range : advertised_by(router.id)) {
@@ -470,15 +470,15 @@ std::vector<RouteEntry> RouteManager::evaluate_routes(const RoutePolicy& policy,
   return out;
 }
 
-std::vector<Prefix> RouteManager::expected_subnets(const Id& id,
-                                                   const records::RecordPtr& record) const {
+std::vector<Prefix> RouteSelector::expected_subnets(const Id& id,
+                                                    const records::RecordPtr& record) const {
   std::vector<Prefix> out = expected_ranges(trust_, policy_.accept, id, record);
   std::erase_if(
       out, [&](const Prefix& range) { return is_exit(range) || applied_.find_conflict(range); });
   return out;
 }
 
-void RouteManager::publish_changes(Instant now) {
+void RouteSelector::publish_changes(Instant now) {
   const auto is_online = [&](const Id& router) {
     const Peer* peer = directory_.find(router);
     return (peer && peer->is_online()) || registered_->is_registered(router);
@@ -499,7 +499,7 @@ void RouteManager::publish_changes(Instant now) {
   emit(RoutesChanged{});
 }
 
-void RouteManager::check_routers(Instant now) {
+void RouteSelector::check_routers(Instant now) {
   next_health_check_.reset();
   for (ClientRoutes& routes : client_routes_) replace_failed_routers(now, routes.table());
   for (const Prefix& range : replace_failed_routers(now, table_)) {
@@ -509,7 +509,7 @@ void RouteManager::check_routers(Instant now) {
 }
 
 // Returns the ranges that have a new router.
-std::vector<Prefix> RouteManager::replace_failed_routers(Instant now, RouteTable& table) {
+std::vector<Prefix> RouteSelector::replace_failed_routers(Instant now, RouteTable& table) {
   std::vector<Prefix> out;
   for (const Prefix& range : table.redundant_ranges()) {
     const Routers& routers = table.ranges().at(range);
