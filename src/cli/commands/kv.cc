@@ -30,7 +30,7 @@ struct KvRow {
   std::string key;
   std::uint64_t revision = 0;
   doc::Payload data;
-  GINNEL_FIELDS(doc::omit_empty(event), key, revision, doc::flatten(data))
+  GINNEL_FIELDS((event, omit_empty), key, revision, (data, flatten))
 };
 
 KvRow kv_row(const KvEntry& entry) {

@@ -10,7 +10,7 @@ struct RenamedAndTagged {
   doc::Renamed renamed;
   std::map<std::string, std::string> tags;
   doc::Tenure tenure;
-  GINNEL_FIELDS(doc::flatten(renamed), tags, doc::flatten(tenure))
+  GINNEL_FIELDS((renamed, flatten), tags, (tenure, flatten))
 };
 
 std::string render_attributes(const doc::NodeAttributes& node) {

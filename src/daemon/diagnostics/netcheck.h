@@ -27,7 +27,7 @@ struct NetcheckReport {
     std::string address;
     std::optional<bool> udp;  // unset if no hub of this address family is known
     std::string mapped;
-    GINNEL_FIELDS(doc::or_null(address), udp, doc::or_null(mapped))
+    GINNEL_FIELDS((address, or_null), udp, (mapped, or_null))
   };
   struct Hub {
     std::string name;
@@ -38,7 +38,7 @@ struct NetcheckReport {
     bool black_hole = false;
     std::string mapped;
     std::optional<Nanoseconds> clock_offset;
-    GINNEL_FIELDS(name, doc::or_null(endpoint), state, rtt, mtu, black_hole, doc::or_null(mapped),
+    GINNEL_FIELDS(name, (endpoint, or_null), state, rtt, mtu, black_hole, (mapped, or_null),
                   clock_offset)
   };
 

@@ -18,7 +18,7 @@ struct TcpResults {
   std::optional<TcpResult> port;
   std::optional<TcpResult> https;
   std::optional<TcpResult> proxy;
-  GINNEL_FIELDS(port, doc::named("443", https), proxy)
+  GINNEL_FIELDS(port, (https, as_is, "443"), proxy)
 };
 
 // Sets `tcp` and `proxy` of each hub. Blocks for 2 s at most.

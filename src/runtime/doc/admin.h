@@ -11,26 +11,26 @@ namespace ginnel::doc {
 struct Credentials {
   std::string passphrase;  // of the admin key
   std::optional<std::string> new_passphrase;
-  GINNEL_FIELDS(omit_empty(passphrase), omit_null(new_passphrase))
+  GINNEL_FIELDS((passphrase, omit_empty), (new_passphrase, omit_null))
 };
 
 template <class Request>
 struct WithCredentials {
   Request request;
   Credentials credentials;
-  GINNEL_FIELDS(flatten(request), flatten(credentials))
+  GINNEL_FIELDS((request, flatten), (credentials, flatten))
 };
 
 struct Tenure {
   std::string owner;
   std::string end;
-  GINNEL_FIELDS(or_null(owner), or_null(end))
+  GINNEL_FIELDS((owner, or_null), (end, or_null))
 };
 
 struct TenureChange {
   std::optional<std::string> owner;  // empty for none
   std::optional<std::string> end;    // a time, or "never"
-  GINNEL_FIELDS(omit_null(owner), omit_null(end))
+  GINNEL_FIELDS((owner, omit_null), (end, omit_null))
 };
 
 // ---- invitations ----
@@ -45,22 +45,22 @@ struct InviteRequest {
   bool ephemeral = false;
   std::string replace;
   TenureChange tenure;
-  GINNEL_FIELDS(hub, ttl, uses, tags, omit_empty(name), omit_empty(address), omit_empty(ephemeral),
-                omit_empty(replace), flatten(tenure))
+  GINNEL_FIELDS(hub, ttl, uses, tags, (name, omit_empty), (address, omit_empty),
+                (ephemeral, omit_empty), (replace, omit_empty), (tenure, flatten))
 };
 
 struct NewToken {
   std::string token;
   std::string expires;
   std::vector<std::string> warnings;
-  GINNEL_FIELDS(token, expires, omit_empty(warnings))
+  GINNEL_FIELDS(token, expires, (warnings, omit_empty))
 };
 
 struct CancelInviteRequest {
   std::string id;
   std::string token;  // instead of its id
   bool revoke_nodes = false;
-  GINNEL_FIELDS(id, omit_empty(token), revoke_nodes)
+  GINNEL_FIELDS(id, (token, omit_empty), revoke_nodes)
 };
 
 struct CancelledInvite {
@@ -82,8 +82,8 @@ struct Invite {
   std::string expires;
   std::map<std::string, std::string> tags;
   Tenure tenure;
-  GINNEL_FIELDS(id, state, admin, role, or_null(name), uses, redeemed, ephemeral, or_null(replaces),
-                expires, tags, flatten(tenure))
+  GINNEL_FIELDS(id, state, admin, role, (name, or_null), uses, redeemed, ephemeral,
+                (replaces, or_null), expires, tags, (tenure, flatten))
 };
 
 struct Invites {
@@ -114,10 +114,10 @@ struct NodeRow {
   std::string revoked;
   std::string revoked_by;
   Tenure tenure;
-  GINNEL_FIELDS(or_null(id), or_null(name), or_null(address), state, role, tags, or_null(since),
-                or_null(until), or_null(last_seen), or_null(version), ephemeral, stopped, health,
-                serial, or_null(token), or_null(enrolled_by), or_null(creator), or_null(revoked),
-                or_null(revoked_by), flatten(tenure))
+  GINNEL_FIELDS((id, or_null), (name, or_null), (address, or_null), state, role, tags,
+                (since, or_null), (until, or_null), (last_seen, or_null), (version, or_null),
+                ephemeral, stopped, health, serial, (token, or_null), (enrolled_by, or_null),
+                (creator, or_null), (revoked, or_null), (revoked_by, or_null), (tenure, flatten))
 };
 
 // One cause, and the nodes that report it.
@@ -134,7 +134,7 @@ struct ProblemGroup {
   std::vector<Report> reports;     // at least one, errors first; a selection if there are many
   std::vector<std::string> nodes;  // the first few
   std::size_t count = 0;           // of all nodes
-  GINNEL_FIELDS(or_null(subject), reports, nodes, count)
+  GINNEL_FIELDS((subject, or_null), reports, nodes, count)
 };
 
 struct Nodes {
@@ -143,8 +143,8 @@ struct Nodes {
   std::optional<Omitted> omitted{};
   std::vector<ProblemGroup> problems{};  // of all matching nodes, including the omitted ones
   std::size_t omitted_problems = 0;      // further groups
-  GINNEL_FIELDS(nodes, omit_null(hidden), omit_null(omitted), omit_empty(problems),
-                omit_empty(omitted_problems))
+  GINNEL_FIELDS(nodes, (hidden, omit_null), (omitted, omit_null), (problems, omit_empty),
+                (omitted_problems, omit_empty))
 };
 
 struct PeerRequest {
@@ -157,7 +157,7 @@ struct TagRequest {
   std::map<std::string, std::string> set;
   std::vector<std::string> del;
   TenureChange tenure;
-  GINNEL_FIELDS(peer, set, del, flatten(tenure))
+  GINNEL_FIELDS(peer, set, del, (tenure, flatten))
 };
 
 struct NodeAttributes {
@@ -165,7 +165,7 @@ struct NodeAttributes {
   std::string name;
   std::map<std::string, std::string> tags;
   Tenure tenure;
-  GINNEL_FIELDS(or_null(id), name, tags, flatten(tenure))
+  GINNEL_FIELDS((id, or_null), name, tags, (tenure, flatten))
 };
 
 struct RenameRequest {
@@ -214,7 +214,7 @@ struct Revoked {
   std::vector<std::string> wg_clients;
   std::vector<std::string> admin_keys;
   std::optional<StillOwned> still_owned;
-  GINNEL_FIELDS(or_null(id), name, name_retired, open_token, unconfirmed, hubs, wg_clients,
+  GINNEL_FIELDS((id, or_null), name, name_retired, open_token, unconfirmed, hubs, wg_clients,
                 admin_keys, still_owned)
 };
 
@@ -230,7 +230,7 @@ struct Offboarded {
   std::vector<std::string> wg_clients;
   std::vector<std::string> tokens;
   std::vector<std::string> open_tokens;
-  GINNEL_FIELDS(owner, or_null(incomplete), nodes, wg_clients, tokens, open_tokens)
+  GINNEL_FIELDS(owner, (incomplete, or_null), nodes, wg_clients, tokens, open_tokens)
 };
 
 // ---- keys and the audit log ----
@@ -256,14 +256,14 @@ struct AdminKey {
   std::string fingerprint;
   std::string node;
   std::string state;
-  GINNEL_FIELDS(name, fingerprint, or_null(node), state)
+  GINNEL_FIELDS(name, fingerprint, (node, or_null), state)
 };
 
 // An encoded node::RootRequest, or the record list that was signed for it, in base64.
 struct RootMessage {
   std::string request;
   std::string records;
-  GINNEL_FIELDS(omit_empty(request), omit_empty(records))
+  GINNEL_FIELDS((request, omit_empty), (records, omit_empty))
 };
 
 struct AdminKeys {
@@ -275,7 +275,7 @@ struct AuditChange {
   std::string field;
   std::optional<std::string> before;
   std::optional<std::string> after;
-  GINNEL_FIELDS(field, named("old", before), named("new", after))
+  GINNEL_FIELDS(field, (before, as_is, "old"), (after, as_is, "new"))
 };
 
 struct AuditRecord {
@@ -290,8 +290,8 @@ struct AuditRecord {
   bool is_void = false;
   bool fork = false;
   std::optional<bool> head;  // the last one that this node has signed
-  GINNEL_FIELDS(id, or_null(previous), time, admin, or_null(fingerprint), kind, what, changes,
-                named("void", is_void), fork, omit_null(head))
+  GINNEL_FIELDS(id, (previous, or_null), time, admin, (fingerprint, or_null), kind, what, changes,
+                (is_void, as_is, "void"), fork, (head, omit_null))
 };
 
 struct AuditLog {
@@ -307,7 +307,7 @@ struct RemoveKeyRequest {
   std::vector<std::string> keep;
   bool yes = false;
   std::string records{};  // a signed removal to review, which replaces the name and what to keep
-  GINNEL_FIELDS(name, keep_all, last_good, keep, yes, omit_empty(records))
+  GINNEL_FIELDS(name, keep_all, last_good, keep, yes, (records, omit_empty))
 };
 
 struct KeyRemoval {
@@ -323,7 +323,7 @@ struct KeyRemoval {
   AdminKey key;
   RootMessage root;  // empty for a preview
   GINNEL_FIELDS(kept, voided, lose_access, open_tokens, name_conflicts, store_stopped,
-                recovery_voided, synced, done, flatten(key), flatten(root))
+                recovery_voided, synced, done, (key, flatten), (root, flatten))
 };
 
 // ---- hubs and the key-value store ----
@@ -364,7 +364,7 @@ struct FenceResetRequest {
 struct StoreMessage {
   std::string hub;
   Payload data;
-  GINNEL_FIELDS(hub, flatten(data))
+  GINNEL_FIELDS(hub, (data, flatten))
 };
 
 }  // namespace ginnel::doc

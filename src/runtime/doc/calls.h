@@ -17,12 +17,13 @@ struct WaitRequest {
   std::string condition = "online";
   std::vector<std::string> at;  // endpoints, at one of which a hub must be online
   std::optional<Nanoseconds> timeout;
-  GINNEL_FIELDS(omit_empty(peer), named("for", condition), omit_empty(at), omit_null(timeout))
+  GINNEL_FIELDS((peer, omit_empty), (condition, as_is, "for"), (at, omit_empty),
+                (timeout, omit_null))
 };
 
 struct WaitResult {
   std::optional<Hub> hub;
-  GINNEL_FIELDS(omit_null(hub))
+  GINNEL_FIELDS((hub, omit_null))
 };
 
 // GET /v1/resolve
@@ -31,7 +32,8 @@ struct Resolved {
   std::optional<CallError> error;
   std::optional<Nanoseconds> timeout;  // how long an unknown name is worth waiting for
   std::string wait_reason;
-  GINNEL_FIELDS(omit_null(id), omit_null(error), omit_null(timeout), omit_empty(wait_reason))
+  GINNEL_FIELDS((id, omit_null), (error, omit_null), (timeout, omit_null),
+                (wait_reason, omit_empty))
 };
 
 // POST /v1/served
@@ -71,20 +73,20 @@ struct MessageRequest {
   bool udp = false;
   bool all = false;
   Payload payload;
-  GINNEL_FIELDS(peers, udp, all, flatten(payload))
+  GINNEL_FIELDS(peers, udp, all, (payload, flatten))
 };
 
 struct MessageResult {
   bool unconfirmed = false;
   std::vector<Failed> failed;
-  GINNEL_FIELDS(omit_empty(unconfirmed), failed)
+  GINNEL_FIELDS((unconfirmed, omit_empty), failed)
 };
 
 // POST /v1/respond
 struct RespondRequest {
   std::string ticket;
   Payload payload;
-  GINNEL_FIELDS(ticket, flatten(payload))
+  GINNEL_FIELDS(ticket, (payload, flatten))
 };
 
 }  // namespace ginnel::doc

@@ -24,7 +24,7 @@ struct Members {
   std::vector<Member> members;
   std::optional<Omitted> omitted{};
   bool partial = false;  // no hub has sent the members that this node does not use
-  GINNEL_FIELDS(self, app, members, omit_null(omitted), omit_empty(partial))
+  GINNEL_FIELDS(self, app, members, (omitted, omit_null), (partial, omit_empty))
 };
 
 struct MemberTagsRequest {
@@ -37,7 +37,7 @@ struct UserEventRequest {
   std::string name;
   Payload data;
   bool coalesce = true;
-  GINNEL_FIELDS(name, flatten(data), coalesce)
+  GINNEL_FIELDS(name, (data, flatten), coalesce)
 };
 
 struct QueryRequest {
@@ -47,7 +47,7 @@ struct QueryRequest {
   std::vector<std::string> nodes;
   std::map<std::string, std::string> tags;  // patterns
   Nanoseconds timeout = 0ns;                // 0 for serf's default
-  GINNEL_FIELDS(name, flatten(data), ack, nodes, tags, timeout)
+  GINNEL_FIELDS(name, (data, flatten), ack, nodes, tags, timeout)
 };
 
 struct QueryProgress {
@@ -56,7 +56,8 @@ struct QueryProgress {
   std::optional<std::string> data;  // base64
   std::optional<std::size_t> acks;
   std::optional<std::size_t> responses;
-  GINNEL_FIELDS(event, omit_null(from), omit_null(data), omit_null(acks), omit_null(responses))
+  GINNEL_FIELDS(event, (from, omit_null), (data, omit_null), (acks, omit_null),
+                (responses, omit_null))
 };
 
 struct KeyringRequest {
@@ -88,8 +89,8 @@ struct MetadataRequest {
   bool published = false;              // for a watch
   std::optional<Nanoseconds> timeout;  // for a sync
   Payload data;
-  GINNEL_FIELDS(key, omit_empty(node), omit_empty(own), omit_empty(prefix), omit_empty(published),
-                omit_null(timeout), flatten(data))
+  GINNEL_FIELDS(key, (node, omit_empty), (own, omit_empty), (prefix, omit_empty),
+                (published, omit_empty), (timeout, omit_null), (data, flatten))
 };
 
 struct MetadataEntry {
@@ -101,8 +102,8 @@ struct MetadataEntry {
   Payload data;
   std::string node;
   std::optional<std::size_t> bytes;  // in a listing
-  GINNEL_FIELDS(omit_empty(event), version, writer, time, omit_empty(key), flatten(data),
-                omit_empty(node), omit_null(bytes))
+  GINNEL_FIELDS((event, omit_empty), version, writer, time, (key, omit_empty), (data, flatten),
+                (node, omit_empty), (bytes, omit_null))
 };
 
 struct MetadataKeys {

@@ -196,20 +196,6 @@ std::string problem_text(const std::string& problem) {
   return problem.starts_with('.') ? problem.substr(1) : "the document" + problem;
 }
 
-// Removes the first argument from `source` and returns its last word: "b" for "f(a, b), c".
-std::string_view take_member_name(std::string_view& source) {
-  std::size_t end = 0;
-  for (int depth = 0; end < source.size(); ++end) {
-    if (source[end] == ',' && depth == 0) break;
-    if (source[end] == '(') ++depth;
-    if (source[end] == ')') --depth;
-  }
-  std::string_view name = source.substr(0, end);
-  source.remove_prefix(std::min(end + 1, source.size()));
-  name = name.substr(0, name.find_last_not_of(") ") + 1);
-  return name.substr(name.find_last_of("(. ") + 1);
-}
-
 Field with_form(Field field, Form form) {
   field.form = form;
   return field;
@@ -227,11 +213,6 @@ Field or_null(Field field) { return with_form(field, Form::kOrNull); }
 Field omit_empty(Field field) { return with_form(field, Form::kOmitEmpty); }
 Field omit_null(Field field) { return with_form(field, Form::kOmitNull); }
 Field flatten(Field field) { return with_form(field, Form::kFlattened); }
-
-Field named(const char* key, Field field) {
-  field.key = key;
-  return field;
-}
 
 void Entry::assign(std::string_view name, Field value) {
   key = name;
@@ -251,13 +232,6 @@ bool is_utf8(std::string_view text) {
 Entry bytes_entry(const std::string& key, std::string_view bytes) {
   if (is_compact_as_json(bytes) && is_utf8(bytes)) return {key, bytes};
   return {key + "_b64", crypto::to_base64(bytes_of(bytes))};
-}
-
-void Coder::fields(std::string_view source, std::initializer_list<Field> values) {
-  for (const Field& value : values) {
-    const std::string_view name = take_member_name(source);
-    field(value.key ? value.key : name, value);
-  }
 }
 
 void describe(Coder& coder, bool& value) { coder.scalar(value); }

@@ -3,7 +3,7 @@
 //   struct Link {
 //     std::string via;
 //     std::optional<Nanoseconds> rtt;
-//     GINNEL_FIELDS(or_null(via), rtt)
+//     GINNEL_FIELDS((via, or_null), rtt)
 //   };
 //   encode(Link{.rtt = 250ms});  // {"rtt":0.25,"v":1,"via":null}
 //   const Result<Link, Error> link = decode<Link>(text);
@@ -17,6 +17,10 @@
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 
+#include <boost/preprocessor/facilities/overload.hpp>
+#include <boost/preprocessor/punctuation/remove_parens.hpp>
+#include <boost/preprocessor/seq/for_each.hpp>
+#include <boost/preprocessor/variadic/to_seq.hpp>
 #include <concepts>
 #include <cstdint>
 #include <map>
@@ -28,15 +32,26 @@
 
 #include "base/instant.h"
 
-// Lists the members of a struct. A member's name is its key, unless named() overrides it.
+// Lists the members of a struct, each in one of three ways:
+//   member                  the key is the member's name
+//   (member, form)          the same, with or_null, omit_empty, omit_null or flatten
+//   (member, form, "key")   under another key; the form may also be as_is
 #define GINNEL_FIELDS(...) \
-  void describe(::ginnel::doc::Coder& coder) { coder.fields(#__VA_ARGS__, {__VA_ARGS__}); }
+  void describe(::ginnel::doc::Coder& coder) { GINNEL_EACH_FIELD((*this), __VA_ARGS__) }
 
-// The same for a type that is declared elsewhere, whose members are written as `it.name`.
-#define GINNEL_FIELDS_OF(Type, ...)                             \
-  inline void describe(::ginnel::doc::Coder& coder, Type& it) { \
-    coder.fields(#__VA_ARGS__, {__VA_ARGS__});                  \
-  }
+// The same for a type that is declared elsewhere.
+#define GINNEL_FIELDS_OF(Type, ...) \
+  inline void describe(::ginnel::doc::Coder& coder, Type& it) { GINNEL_EACH_FIELD(it, __VA_ARGS__) }
+
+// Expands each item of the list to one call of Coder::field().
+#define GINNEL_EACH_FIELD(object, ...) \
+  BOOST_PP_SEQ_FOR_EACH(GINNEL_FIELD_ITEM, object, BOOST_PP_VARIADIC_TO_SEQ(__VA_ARGS__))
+#define GINNEL_FIELD_ITEM(depth, object, item) GINNEL_FIELD(object, BOOST_PP_REMOVE_PARENS(item))
+#define GINNEL_FIELD(...) BOOST_PP_OVERLOAD(GINNEL_FIELD_, __VA_ARGS__)(__VA_ARGS__)
+#define GINNEL_FIELD_2(object, member) coder.field(#member, object.member);
+#define GINNEL_FIELD_3(object, member, form) GINNEL_FIELD_4(object, member, form, #member)
+#define GINNEL_FIELD_4(object, member, form, key) \
+  coder.field(key, ::ginnel::doc::form(object.member));
 
 namespace ginnel::doc {
 
@@ -57,7 +72,6 @@ struct Field {
 
   void* value;
   void (*visit)(Coder&, void*);
-  const char* key = nullptr;
   Form form = Form::kPlain;
 };
 
@@ -66,7 +80,7 @@ Field or_null(Field field);     // encodes an empty value as null
 Field omit_empty(Field field);  // omits the key of an empty value
 Field omit_null(Field field);   // omits the key of an unset optional
 Field flatten(Field field);     // puts a struct's fields into the enclosing object
-Field named(const char* key, Field field);
+inline Field as_is(Field field) { return field; }
 
 // Any JSON value, as text.
 struct Raw {
@@ -123,8 +137,6 @@ class Coder {
   // Returns the keys of the object being decoded, each with its form for Strings.
   virtual std::map<std::string, std::string> begin_map() = 0;
   virtual void field(std::string_view key, Field value) = 0;
-  // `source` is the argument list of GINNEL_FIELDS.
-  void fields(std::string_view source, std::initializer_list<Field> values);
 
  protected:
   ~Coder() = default;

@@ -8,7 +8,7 @@ namespace {
 struct Leaf {
   std::string name;
   std::uint8_t weight = 7;
-  GINNEL_FIELDS(or_null(name), weight)
+  GINNEL_FIELDS((name, or_null), weight)
 };
 
 struct Tree {
@@ -19,8 +19,8 @@ struct Tree {
   std::map<std::string, std::string> tags;
   Id id;
   Payload payload;
-  GINNEL_FIELDS(leaves, named("for", omit_empty(condition)), omit_null(limit), age, tags,
-                omit_empty(id), flatten(payload))
+  GINNEL_FIELDS(leaves, (condition, omit_empty, "for"), (limit, omit_null), age, tags,
+                (id, omit_empty), (payload, flatten))
 };
 
 TEST(Codec, EncodesEmptyValuesAsListed) {

@@ -8,13 +8,13 @@ struct Voter {
   NodeRef node;
   std::string role;  // empty after a witness is demoted
   std::optional<std::uint8_t> slot;
-  GINNEL_FIELDS(flatten(node), or_null(role), omit_null(slot))
+  GINNEL_FIELDS((node, flatten), (role, or_null), (slot, omit_null))
 };
 
 struct ProvisionalMaster {
   NodeRef node;
   bool here = false;
-  GINNEL_FIELDS(flatten(node), here)
+  GINNEL_FIELDS((node, flatten), here)
 };
 
 struct Master {

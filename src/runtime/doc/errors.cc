@@ -19,8 +19,9 @@ void describe(Coder& coder, Error& error) {
   coder.field("text", error.text);
   std::string hint = command_hint(error);
   std::string remedy(remedy_name(error.remedy));
-  coder.fields("hint, omit_empty(remedy), omit_empty(error.remedy_arguments)",
-               {hint, omit_empty(remedy), omit_empty(error.remedy_arguments)});
+  coder.field("hint", hint);
+  coder.field("remedy", omit_empty(remedy));
+  coder.field("remedy_arguments", omit_empty(error.remedy_arguments));
   if (!coder.is_decoding()) return;
   error.hint = std::move(hint);
   error.remedy = remedy_from_name(remedy);

@@ -11,14 +11,15 @@ std::optional<Errc> errc_from_name(std::string_view name);
 
 // An unknown code decodes as kInternal, with its name appended to the text.
 void describe(Coder& coder, Error& error);
-GINNEL_FIELDS_OF(Failed, it.peer, flatten(it.error))
+GINNEL_FIELDS_OF(Failed, peer, (error, flatten))
 
 // The error of a whole call or command.
 struct CallError {
   Error error{Errc::kInternal};
   int exit = exit_code(error.code);
   std::vector<Raw> problems;  // in a configuration file
-  GINNEL_FIELDS(flatten(error), exit, omit_empty(error.application_code), omit_empty(problems))
+  GINNEL_FIELDS((error, flatten), exit, (error.application_code, omit_empty, "application_code"),
+                (problems, omit_empty))
 };
 
 struct ErrorResponse {

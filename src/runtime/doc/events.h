@@ -9,7 +9,7 @@ struct LinesRequest {
   bool follow = false;
   std::optional<std::size_t> last;
   bool known_only = false;  // following does not make the node watch all members
-  GINNEL_FIELDS(follow, omit_null(last), omit_empty(known_only))
+  GINNEL_FIELDS(follow, (last, omit_null), (known_only, omit_empty))
 };
 
 struct LogLine {
@@ -26,7 +26,7 @@ struct NodeEvent {
   std::string code;
   std::string text;
   Object details;
-  GINNEL_FIELDS(time, event, severity, or_null(code), text, flatten(details))
+  GINNEL_FIELDS(time, event, severity, (code, or_null), text, (details, flatten))
 };
 
 // Which members are set depends on `event`.
@@ -58,12 +58,12 @@ struct ClusterEvent {
   std::string address;
   std::string code;
   std::string text;
-  GINNEL_FIELDS(time, event, omit_null(member), omit_null(incarnation), omit_null(by),
-                omit_empty(other), omit_null(name), omit_null(data), omit_null(ltime),
-                omit_null(from), omit_empty(ticket), omit_null(remaining), omit_null(max_bytes),
-                omit_empty(op), omit_empty(fingerprint), omit_empty(bind), omit_empty(advertise),
-                omit_empty(app), omit_empty(via), omit_null(members), omit_empty(address),
-                omit_empty(code), omit_empty(text))
+  GINNEL_FIELDS(time, event, (member, omit_null), (incarnation, omit_null), (by, omit_null),
+                (other, omit_empty), (name, omit_null), (data, omit_null), (ltime, omit_null),
+                (from, omit_null), (ticket, omit_empty), (remaining, omit_null),
+                (max_bytes, omit_null), (op, omit_empty), (fingerprint, omit_empty),
+                (bind, omit_empty), (advertise, omit_empty), (app, omit_empty), (via, omit_empty),
+                (members, omit_null), (address, omit_empty), (code, omit_empty), (text, omit_empty))
 };
 
 }  // namespace ginnel::doc

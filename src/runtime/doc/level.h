@@ -9,7 +9,7 @@ struct UnreadyNode {
   std::string id;
   std::string state;  // "too old" or "not seen"
   std::string version;
-  GINNEL_FIELDS(name, id, state, or_null(version))
+  GINNEL_FIELDS(name, id, state, (version, or_null))
 };
 
 struct BoundHub {
@@ -25,7 +25,7 @@ struct NetworkLevel {
   // Those that are not known to be ready for `newest`. Only hubs and admins can tell.
   std::optional<std::vector<UnreadyNode>> nodes;
   std::vector<BoundHub> hubs;  // whose names and addresses a raise signs
-  GINNEL_FIELDS(level, newest, omit_null(nodes), omit_empty(hubs))
+  GINNEL_FIELDS(level, newest, (nodes, omit_null), (hubs, omit_empty))
 };
 
 struct RaiseLevelRequest {

@@ -12,8 +12,8 @@ struct Omitted {
   std::size_t relayed = 0;                   // although they have tried a direct path
   double rx_rate = 0;
   double tx_rate = 0;
-  GINNEL_FIELDS(count, states, omit_empty(unhealthy), omit_empty(paths), omit_empty(relayed),
-                omit_empty(rx_rate), omit_empty(tx_rate))
+  GINNEL_FIELDS(count, states, (unhealthy, omit_empty), (paths, omit_empty), (relayed, omit_empty),
+                (rx_rate, omit_empty), (tx_rate, omit_empty))
 
   // Counts a row in `out`, which is unset as long as the page has every match.
   static Omitted& add(std::optional<Omitted>& out, std::string_view state) {

@@ -5,14 +5,14 @@
 
 namespace ginnel::doc {
 
-GINNEL_FIELDS_OF(node::PathCost, or_null(it.via), it.rtt, it.loss, it.cost, it.age,
-                 named("selected", it.is_selected), it.carries_less)
+GINNEL_FIELDS_OF(node::PathCost, (via, or_null), rtt, loss, cost, age,
+                 (is_selected, as_is, "selected"), carries_less)
 
 struct PeerName {
   Id id;
   std::string name;
   std::string address;
-  GINNEL_FIELDS(id, name, or_null(address))
+  GINNEL_FIELDS(id, name, (address, or_null))
 };
 
 // Where the kernel sends packets for an address.
@@ -21,7 +21,7 @@ struct RouteLookup {
   std::string device;
   bool tunneled = false;
   std::optional<Route> advertised;  // decodes with an empty range if there is none
-  GINNEL_FIELDS(address, named("interface", or_null(device)), tunneled, flatten(advertised))
+  GINNEL_FIELDS(address, (device, or_null, "interface"), tunneled, (advertised, flatten))
 };
 
 struct DropCount {
@@ -57,7 +57,7 @@ struct WhyClient {
   bool online = false;
   std::vector<Route> routes;  // that the policy assigns to it
   std::optional<StaleExport> stale_export;
-  GINNEL_FIELDS(name, address, gateway, online, routes, omit_null(stale_export))
+  GINNEL_FIELDS(name, address, gateway, online, routes, (stale_export, omit_null))
 };
 
 // The whole response for an address that is not reached through a peer.
@@ -67,7 +67,7 @@ struct WhyAddress {
   std::optional<NameLookup> name;
   std::optional<WhyClient> client;
   std::optional<Access> access;  // unset if there are no rules
-  GINNEL_FIELDS(route, drops, omit_null(name), omit_null(client), omit_null(access))
+  GINNEL_FIELDS(route, drops, (name, omit_null), (client, omit_null), (access, omit_null))
 };
 
 struct Why : WhyAddress {
@@ -85,12 +85,12 @@ struct Why : WhyAddress {
   struct Selection {
     std::string reason;
     std::string last_change;
-    GINNEL_FIELDS(reason, omit_empty(last_change))
+    GINNEL_FIELDS(reason, (last_change, omit_empty))
   };
   struct Offline {
     std::optional<std::chrono::system_clock::time_point> since;
     std::string reported_by;  // a hub's name
-    GINNEL_FIELDS(since, or_null(reported_by))
+    GINNEL_FIELDS(since, (reported_by, or_null))
   };
 
   PeerName peer;
@@ -108,17 +108,18 @@ struct Why : WhyAddress {
   std::optional<std::uint64_t> relay_rate;
   std::optional<Offline> away;
   std::optional<Hub> hub;  // if the peer is one
-  GINNEL_FIELDS(omit_null(route), drops, omit_null(name), omit_null(client), omit_null(access),
-                peer, path, path.loss, repair, losses, refused, userspace, omit_null(ports),
-                attempts, comparison, omit_null(selection), or_null(pinned_by), health,
-                omit_null(relay_rate), omit_null(away), omit_null(hub))
+  GINNEL_FIELDS((route, omit_null), drops, (name, omit_null), (client, omit_null),
+                (access, omit_null), peer, path, (path.loss, as_is, "loss"), repair, losses,
+                refused, userspace, (ports, omit_null), attempts, comparison,
+                (selection, omit_null), (pinned_by, or_null), health, (relay_rate, omit_null),
+                (away, omit_null), (hub, omit_null))
 };
 
 struct LinkMap {
   struct Vertex {
     NodeRef node;
     bool hub = false;
-    GINNEL_FIELDS(flatten(node), hub)
+    GINNEL_FIELDS((node, flatten), hub)
   };
   struct Link {
     Id from;
@@ -126,7 +127,7 @@ struct LinkMap {
     PathKind path = PathKind::kNone;
     std::optional<Nanoseconds> rtt;
     double loss = 0;
-    GINNEL_FIELDS(from, to, path, or_null(rtt), loss)
+    GINNEL_FIELDS(from, to, path, (rtt, or_null), loss)
   };
 
   NodeRef reported_by;
@@ -142,7 +143,7 @@ struct PingRequest {
   bool until_direct = false;
   std::uint32_t count = 0;  // 0: unlimited
   std::optional<std::size_t> size;
-  GINNEL_FIELDS(peer, interval, until_direct, omit_empty(count), omit_null(size))
+  GINNEL_FIELDS(peer, interval, until_direct, (count, omit_empty), (size, omit_null))
 };
 
 struct Pong {

@@ -25,7 +25,7 @@ struct NameLookup {
   std::string alias_of;
   std::vector<std::string> resolvers;  // for a name in a split domain
   std::vector<std::string> addresses;
-  GINNEL_FIELDS(name, or_null(alias_of), resolvers, addresses)
+  GINNEL_FIELDS(name, (alias_of, or_null), resolvers, addresses)
 };
 
 struct Policy {
@@ -38,8 +38,8 @@ struct Policy {
   std::vector<std::string> warnings;
   std::string published_in;
   std::vector<StaleExport> stale_exports;
-  GINNEL_FIELDS(toml, or_null(id), or_null(named("signed", signed_at)), trial_left, network, own,
-                warnings, or_null(published_in), omit_empty(stale_exports))
+  GINNEL_FIELDS(toml, (id, or_null), (signed_at, or_null, "signed"), trial_left, network, own,
+                warnings, (published_in, or_null), (stale_exports, omit_empty))
 };
 
 struct PolicyFileRequest {
@@ -67,7 +67,7 @@ struct PolicyDiff {
   std::vector<NameApproval> approved;
   std::vector<std::string> warnings;
   std::vector<StaleExport> stale_exports;
-  GINNEL_FIELDS(changed, diff, approved, warnings, omit_empty(stale_exports))
+  GINNEL_FIELDS(changed, diff, approved, warnings, (stale_exports, omit_empty))
 };
 
 struct PolicyChange {
@@ -75,7 +75,7 @@ struct PolicyChange {
   bool changed = false;
   std::string diff;
   std::optional<std::vector<NameApproval>> approved;  // only by `apply`
-  GINNEL_FIELDS(flatten(policy), changed, diff, omit_null(approved))
+  GINNEL_FIELDS((policy, flatten), changed, diff, (approved, omit_null))
 };
 
 struct PolicyTestRequest {
@@ -92,7 +92,7 @@ struct PolicyVerdict {
     std::vector<std::string> via;
     std::string problem;
     std::string hint;
-    GINNEL_FIELDS(or_null(gateway), or_null(range), via, or_null(problem), or_null(hint))
+    GINNEL_FIELDS((gateway, or_null), (range, or_null), via, (problem, or_null), (hint, or_null))
   };
 
   bool reachable = false;  // the name resolves, there is a route, and the rules allow it
@@ -103,8 +103,8 @@ struct PolicyVerdict {
   std::optional<NameLookup> name;
   std::string name_problem;
   Route route;
-  GINNEL_FIELDS(reachable, allowed, network_rule, own_rule, reason, omit_null(name),
-                or_null(name_problem), route)
+  GINNEL_FIELDS(reachable, allowed, network_rule, own_rule, reason, (name, omit_null),
+                (name_problem, or_null), route)
 };
 
 }  // namespace ginnel::doc

@@ -12,9 +12,13 @@ bool is_direct(PathKind kind) {
 
 void describe(Coder& coder, Attempt& it) {
   std::string fix = it.fix.empty() ? command_hint(it.remedy, it.remedy_arguments) : it.fix;
-  coder.fields(
-      "it.local, it.remote, it.kind, it.result, it.reason, fix, it.at",
-      {or_null(it.local), it.remote, it.kind, it.result, or_null(it.reason), or_null(fix), it.at});
+  coder.field("local", or_null(it.local));
+  coder.field("remote", it.remote);
+  coder.field("kind", it.kind);
+  coder.field("result", it.result);
+  coder.field("reason", or_null(it.reason));
+  coder.field("fix", or_null(fix));
+  coder.field("at", it.at);
   if (coder.is_decoding()) it.fix = std::move(fix);
 }
 

@@ -18,10 +18,9 @@ void describe(Coder& coder, PathKind& kind);
 void describe(Coder& coder, Pacing& pacing);
 void describe(Coder& coder, PathInfo& path);  // without `rtt` and `loss`
 void describe(Coder& coder, RepairInfo& repair);
-GINNEL_FIELDS_OF(Losses, it.messages_not_sent, it.messages_unknown, it.kcp_packets, it.ip_packets,
-                 it.frames)
-GINNEL_FIELDS_OF(portmap::Report, it.state, or_null(it.external), or_null(it.protocol),
-                 or_null(it.router), named("offers", it.protocols), it.text)
+GINNEL_FIELDS_OF(Losses, messages_not_sent, messages_unknown, kcp_packets, ip_packets, frames)
+GINNEL_FIELDS_OF(portmap::Report, state, (external, or_null), (protocol, or_null),
+                 (router, or_null), (protocols, as_is, "offers"), text)
 
 // By their keys in the document.
 std::map<std::string, std::uint64_t> nonzero_counts(const Losses& losses);
@@ -30,34 +29,35 @@ struct NodeRef {
   Id id;
   std::string name;
   std::vector<Id> former_ids;
-  GINNEL_FIELDS(id, name, omit_empty(former_ids))
+  GINNEL_FIELDS(id, name, (former_ids, omit_empty))
 };
 
 struct Peer : PeerInfo {
   std::optional<double> rx_rate;
   std::optional<double> tx_rate;
-  GINNEL_FIELDS(id, name, addresses, state, path, path.rtt, path.loss, repair, rx_bytes, tx_bytes,
-                rx_rate, tx_rate, losses, last_seen, omit_empty(former_ids))
+  GINNEL_FIELDS(id, name, addresses, state, path, (path.rtt, as_is, "rtt"),
+                (path.loss, as_is, "loss"), repair, rx_bytes, tx_bytes, rx_rate, tx_rate, losses,
+                last_seen, (former_ids, omit_empty))
 };
 
 struct Peers {
   std::vector<Peer> peers;
   std::optional<Omitted> omitted{};
   bool partial = false;  // the network is large, and this node knows only some of it
-  GINNEL_FIELDS(peers, omit_null(omitted), omit_empty(partial))
+  GINNEL_FIELDS(peers, (omitted, omit_null), (partial, omit_empty))
 };
 
 struct Hub : node::HubStatus {
   std::string role;  // in the election
-  GINNEL_FIELDS(id, or_null(name), state, rtt, or_null(endpoint), or_null(via), or_null(moved_from),
-                or_null(role))
+  GINNEL_FIELDS(id, (name, or_null), state, rtt, (endpoint, or_null), (via, or_null),
+                (moved_from, or_null), (role, or_null))
 };
 
 struct Witness {
   NodeRef node;
   PeerState state = PeerState::kDown;
   std::string role;
-  GINNEL_FIELDS(flatten(node), state, role)
+  GINNEL_FIELDS((node, flatten), state, role)
 };
 
 // The part that Hubs and Status have in common.
@@ -71,7 +71,7 @@ struct HubRoles {
 
 struct Hubs : HubRoles {
   std::vector<std::string> full_disks;
-  GINNEL_FIELDS(hubs, omit_null(witnesses), omit_null(provisional), full_disks)
+  GINNEL_FIELDS(hubs, (witnesses, omit_null), (provisional, omit_null), full_disks)
 };
 
 struct Problem {
@@ -81,7 +81,7 @@ struct Problem {
   std::string fix;
   std::string cause;
   std::string subject{};  // what is at fault, such as "router gw (10.1.0.0/24)" or this node
-  GINNEL_FIELDS(code, severity, subject, text, fix, omit_empty(cause))
+  GINNEL_FIELDS(code, severity, subject, text, fix, (cause, omit_empty))
 };
 
 // What a hub knows about a Problem of another node.
@@ -98,7 +98,7 @@ struct Route {
   std::string via;
   std::string state;
   std::string note;
-  GINNEL_FIELDS(range, via, state, or_null(note))
+  GINNEL_FIELDS(range, via, state, (note, or_null))
 };
 
 struct RouteList {
@@ -110,21 +110,21 @@ struct RouteList {
   std::vector<Route> routes;
   std::vector<Warning> warnings;
   std::optional<bool> changed;  // in response to a RouteChange
-  GINNEL_FIELDS(routes, warnings, omit_null(changed))
+  GINNEL_FIELDS(routes, warnings, (changed, omit_null))
 };
 
 struct RouteChange {
   std::string range;
   std::optional<bool> masquerade;
   std::vector<std::string> via;
-  GINNEL_FIELDS(range, omit_null(masquerade), omit_empty(via))
+  GINNEL_FIELDS(range, (masquerade, omit_null), (via, omit_empty))
 };
 
 struct Exit {
   std::string via;
   std::string state;
   bool kill_switch = false;
-  GINNEL_FIELDS(or_null(via), state, kill_switch)
+  GINNEL_FIELDS((via, or_null), state, kill_switch)
 };
 
 struct Nat {
@@ -154,8 +154,8 @@ struct Self {
   std::string udp;
   std::optional<PeerRelay> relay;
   std::optional<std::string> reached_at;  // an endpoint of hub.public that nodes confirm
-  GINNEL_FIELDS(id, name, addresses, listen, nat, port_mapping, or_null(page), version, uptime,
-                or_null(mtu), role, udp, omit_null(relay), omit_null(reached_at))
+  GINNEL_FIELDS(id, name, addresses, listen, nat, port_mapping, (page, or_null), version, uptime,
+                (mtu, or_null), role, udp, (relay, omit_null), (reached_at, omit_null))
 };
 
 struct Uplink {
@@ -173,7 +173,7 @@ struct MasterSummary {
   NodeRef node;
   std::uint64_t fence = 0;
   bool lacks_witness = false;
-  GINNEL_FIELDS(flatten(node), fence, lacks_witness)
+  GINNEL_FIELDS((node, flatten), fence, lacks_witness)
 };
 
 struct KvSummary {
@@ -183,8 +183,8 @@ struct KvSummary {
   bool survives_hub_loss = false;
   std::string problem;
   std::string hint;
-  GINNEL_FIELDS(backend, or_null(hub), generation, survives_hub_loss, or_null(problem),
-                omit_empty(hint))
+  GINNEL_FIELDS(backend, (hub, or_null), generation, survives_hub_loss, (problem, or_null),
+                (hint, omit_empty))
 };
 
 struct PendingPolicy {
@@ -207,9 +207,9 @@ struct Status : HubRoles {
   std::optional<KvSummary> kv;
   std::optional<PendingPolicy> pending_policy;
   std::vector<Problem> health;
-  GINNEL_FIELDS(network, self, uplinks, hubs, omit_null(witnesses), omit_null(provisional), master,
-                peers, omit_null(omitted), omit_empty(partial), omit_empty(needs_resolver), routes,
-                exit, kv, pending_policy, health)
+  GINNEL_FIELDS(network, self, uplinks, hubs, (witnesses, omit_null), (provisional, omit_null),
+                master, peers, (omitted, omit_null), (partial, omit_empty),
+                (needs_resolver, omit_empty), routes, exit, kv, pending_policy, health)
 };
 
 }  // namespace ginnel::doc

@@ -17,8 +17,9 @@ struct WgExportRequest {
   bool no_exit = false;
   bool no_dns = false;                      // the client keeps its own resolvers
   std::vector<std::string> fallback_dns{};  // addresses, or the single entry "none"
-  GINNEL_FIELDS(name, public_key, via, or_null(endpoint), tags, exit, omit_empty(replace),
-                flatten(tenure), omit_empty(no_exit), omit_empty(no_dns), omit_empty(fallback_dns))
+  GINNEL_FIELDS(name, public_key, via, (endpoint, or_null), tags, exit, (replace, omit_empty),
+                (tenure, flatten), (no_exit, omit_empty), (no_dns, omit_empty),
+                (fallback_dns, omit_empty))
 };
 
 struct WgGateway {
@@ -40,8 +41,8 @@ struct WgExport {
   WgGateway node;
   std::string config;                // added by the CLI, which has the private key
   std::vector<std::string> notes{};  // consequences of the settings that the admin should know
-  GINNEL_FIELDS(name, public_key, addresses, mtu, allowed_ips, or_null(dns), or_null(warning), node,
-                omit_empty(config), omit_empty(notes))
+  GINNEL_FIELDS(name, public_key, addresses, mtu, allowed_ips, (dns, or_null), (warning, or_null),
+                node, (config, omit_empty), (notes, omit_empty))
 };
 
 }  // namespace ginnel::doc
