@@ -137,7 +137,7 @@ std::vector<Command> bugreport_commands() {
                                   .description = "archive to write",
                                   .default_value = "ginnel-bugreport-TIME.tar",
                                   .letter = 'o'}}}},
-           .exits = {1, 4},
+           .exits = {kExitFailed, kExitPermission},
            .run = run_bugreport}};
 }
 

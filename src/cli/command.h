@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/exit_code.h"
 #include "cli/context.h"
 #include "runtime/store/state_paths.h"
 
@@ -52,7 +53,7 @@ using Outcome = Result<int, Error>;
 
 Outcome to_outcome(const auto& result) {
   if (!result) return Fail(result.error());
-  return 0;
+  return kExitOk;
 }
 
 struct Command {
@@ -61,7 +62,7 @@ struct Command {
   std::string_view summary;   // one line, no trailing period
   std::vector<std::string_view> examples;
   std::vector<FlagGroup> groups;
-  std::vector<int> exits;                      // exit codes other than 0 and 2
+  std::vector<int> exits;                      // exit codes besides kExitOk and kExitUsage
   std::optional<std::size_t> args_limit = {};  // replaces the maximum that the synopsis implies
   Outcome (*run)(Context&, const Arguments&) = nullptr;
   std::string_view argument_flag = {};  // flag that replaces one argument

@@ -19,24 +19,24 @@ struct Exit {
   std::string_view meaning;
 };
 constexpr std::array kExits = {
-    Exit{0, "ok"},
-    Exit{1, "failed"},
-    Exit{2, "usage"},
-    Exit{3, "daemon not running"},
-    Exit{4, "permission denied"},
-    Exit{5, "no such peer or key"},
-    Exit{6, "unreachable or timed out"},
-    Exit{7, "config invalid"},
-    Exit{8, "degraded"},
-    Exit{9, "no quorum or not Master"},
-    Exit{10, "outcome unknown"},
-    Exit{130, "interrupted"},
+    Exit{kExitOk, "ok"},
+    Exit{kExitFailed, "failed"},
+    Exit{kExitUsage, "usage"},
+    Exit{kExitNotRunning, "daemon not running"},
+    Exit{kExitPermission, "permission denied"},
+    Exit{kExitNotFound, "no such peer or key"},
+    Exit{kExitUnreachable, "unreachable or timed out"},
+    Exit{kExitConfig, "config invalid"},
+    Exit{kExitDegraded, "degraded"},
+    Exit{kExitNoQuorum, "no quorum or not Master"},
+    Exit{kExitOutcomeUnknown, "outcome unknown"},
+    Exit{kExitInterrupted, "interrupted"},
 };
 
 std::string exits_line(const Command& command) {
   std::string text = "Exit:";
   for (const auto& [code, meaning] : exit_codes(command)) {
-    text += (code == 0 ? " " : ", ") + std::to_string(code) + " " + std::string(meaning);
+    text += (code == kExitOk ? " " : ", ") + std::to_string(code) + " " + std::string(meaning);
   }
   return wrapped(text, "") + "\n";
 }
@@ -140,7 +140,7 @@ std::span<const Flag> common_flags() { return kGlobalFlags; }
 std::vector<std::pair<int, std::string_view>> exit_codes(const Command& command) {
   std::vector<std::pair<int, std::string_view>> out;
   for (const auto& [code, meaning] : kExits) {
-    if (code == 0 || code == 2 || std::ranges::count(command.exits, code) > 0)
+    if (code == kExitOk || code == kExitUsage || std::ranges::count(command.exits, code) > 0)
       out.emplace_back(code, meaning);
   }
   return out;

@@ -35,7 +35,7 @@ int run_supervisor(const LockJob& job, const io::Fd& escrow, const io::Fd& guard
   if (outcome) return *outcome;
   const std::string document = local_api::error_document(outcome.error());
   [[maybe_unused]] const ssize_t written = ::write(guard.get(), document.data(), document.size());
-  return 1;
+  return kExitFailed;
 }
 
 io::ExitStatus await_supervisor(const io::ChildProcess& supervisor, const io::Subreaper& reaper,

@@ -38,14 +38,9 @@ std::string error_text(const Error& error, bool json) {
 
 namespace {
 
-// 128 + SIGINT. No message is printed.
-constexpr int kInterrupted = 130;
-// 128 + SIGPIPE. No message is printed.
-constexpr int kBrokenPipe = 141;
-
 int fail(Context& context, const Error& error, bool json) {
   context.out.flush();
-  if (error.code == Errc::kCancelled) return kInterrupted;
+  if (error.code == Errc::kCancelled) return kExitInterrupted;
   context.err << error_text(error, json) << std::flush;
   return exit_code(error.code);
 }
@@ -91,7 +86,7 @@ int finish_command(Context& context, const Command* command, const Parsed& parse
   const int error_number = close_output(context);
   if (error_number == 0) return exit;
   const std::string_view lost_output_hint = command == nullptr ? "" : command->lost_output_hint;
-  if (error_number == EPIPE && lost_output_hint.empty()) return kBrokenPipe;
+  if (error_number == EPIPE && lost_output_hint.empty()) return kExitBrokenPipe;
   const std::string name(command == nullptr ? "help" : command->name);
   return fail(context,
               {Errc::kFile, name + ": standard output: " + io::errno_text(error_number),
@@ -137,7 +132,7 @@ int run(Context& context, const std::vector<std::string>& args) {
   }
   const auto outcome = invoke_command(context, *parsed);
   if (!outcome && outcome.error().code == Errc::kCancelled && has_no_reader(context))
-    return kBrokenPipe;
+    return kExitBrokenPipe;
   if (!outcome) {
     Error error = explain_no_daemon(outcome.error(), context, parsed->arguments);
     error = suggest_other_network(std::move(error), context, parsed->arguments);

@@ -74,7 +74,7 @@ Outcome offboard_owner(Context& context, const Arguments& arguments) {
   const auto result =
       print_response<doc::Offboarded>(context, arguments, response, offboarded_text);
   if (!result) return Fail(result.error());
-  return result->incomplete.empty() ? 0 : 1;
+  return result->incomplete.empty() ? kExitOk : kExitFailed;
 }
 
 std::string retired_text(const doc::Revoked& revoked) {
@@ -158,7 +158,7 @@ std::vector<Command> revoke_commands() {
                        {.name = "--owner",
                         .value = "NAME",
                         .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_revoke,
        .notes =
            "A revoked machine can rejoin under a new identity if it has a valid token. This "

@@ -419,7 +419,7 @@ Command audit_command() {
                              .description = "only the key with this name or fingerprint"},
                             {.name = "--all",
                              .description = "more than the last 200 entries, and void records"}}}},
-      .exits = {1, 3, 4},
+      .exits = {kExitFailed, kExitNotRunning, kExitPermission},
       .run = run_audit,
       .notes =
           "The same on all hubs and nodes with an admin key. Each record names the previous one "
@@ -469,7 +469,7 @@ std::vector<Command> admin_key_commands() {
                              {.name = "--yes",
                               .description = "confirm what --sign or --import has shown"}}},
                   steps},
-       .exits = {1, 3, 4, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = as_owner<run_admin_add>,
        .notes = "An admin key invites, revokes, tags and renames nodes, and sets the access rules. "
                 "It works only on this node, which must be running and not ephemeral. If "
@@ -498,7 +498,7 @@ std::vector<Command> admin_key_commands() {
             {.title = "Confirmation",
              .flags = {root_key, {.name = "--yes", .description = "void the other records"}}},
             steps},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = as_owner<run_admin_remove>,
        .notes = "NAME may be a fingerprint, and `ginnel audit` shows the IDs. Without --yes, only "
                 "prints the records that would be void and the nodes that would lose access, if "
@@ -508,13 +508,13 @@ std::vector<Command> admin_key_commands() {
       {.name = "admin ls",
        .summary = "List the admin keys",
        .examples = {"ginnel admin ls"},
-       .exits = {1, 3, 4},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission},
        .run = run_admin_ls},
       {.name = "admin move-root",
        .synopsis = "FILE",
        .summary = "Move the root key out of the state directory",
        .examples = {"ginnel admin move-root /media/usb/root.key"},
-       .exits = {1, 4},
+       .exits = {kExitFailed, kExitPermission},
        .run = as_owner<run_move_root>,
        .notes = "FILE must not exist. The root key is needed only to add and remove admin keys. It "
                 "cannot be replaced, so keep two copies offline."},
@@ -527,7 +527,7 @@ std::vector<Command> admin_key_commands() {
                               .description = "change this file instead of the admin key"},
                              {.name = "--remove",
                               .description = "store the key without a passphrase"}}}},
-       .exits = {1, 4},
+       .exits = {kExitFailed, kExitPermission},
        .run = as_owner<run_admin_passphrase>,
        .notes = "Commands prompt for passphrases on a terminal. Scripts set GINNEL_PASSPHRASE for "
                 "the admin key, GINNEL_ROOT_PASSPHRASE for the root key, and GINNEL_NEW_PASSPHRASE "

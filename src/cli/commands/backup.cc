@@ -89,7 +89,7 @@ std::vector<Command> backup_commands() {
        .synopsis = "FILE",
        .summary = "Back up the keys and state of this hub or peer",
        .examples = {"ginnel hub backup /backup/hub-a"},
-       .exits = {1, 4},
+       .exits = {kExitFailed, kExitPermission},
        .run = as_owner<run_backup>,
        .notes = "Safe to run while the hub is up. Includes the key-value store, if this hub serves "
                 "it. FILE is overwritten only if it is an earlier backup. It contains private "
@@ -103,7 +103,7 @@ std::vector<Command> backup_commands() {
        .groups = {{.title = "Confirmation",
                    .flags = {{.name = "--replace",
                               .description = "overwrite a different node in the directory"}}}},
-       .exits = {1, 4},
+       .exits = {kExitFailed, kExitPermission},
        .run = as_owner<run_restore>,
        .notes = "The hub must not be running, here or on any other machine. After a restore, it "
                 "resynchronizes from its nodes, and votes again once a majority of the voters has "

@@ -99,7 +99,7 @@ std::vector<Command> cluster_commands() {
        .summary = "List gossip cluster members",
        .examples = {"ginnel members", "ginnel members --json | jq .members[].state"},
        .groups = {page_flags()},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_members},
       {.name = "tags",
        .synopsis = "[K=V…]",
@@ -110,7 +110,7 @@ std::vector<Command> cluster_commands() {
                               .value = "K",
                               .description = "remove a tag; may be repeated",
                               .repeatable = true}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .args_limit = kTagArgsMax,
        .run = run_tags},
       {.name = "event",
@@ -121,7 +121,7 @@ std::vector<Command> cluster_commands() {
                    .flags = {{.name = "--no-coalesce",
                               .description =
                                   "deliver every event, not just the latest with this name"}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_event},
       {.name = "query",
        .synopsis = "NAME [DATA|-]",
@@ -142,7 +142,7 @@ std::vector<Command> cluster_commands() {
                               .description = "query only members whose tag contains this RE2 "
                                              "pattern; use '^web$' for an exact match",
                               .repeatable = true}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_query},
   };
 }

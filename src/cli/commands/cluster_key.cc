@@ -34,7 +34,7 @@ Outcome key_outcome(Context& context, const Arguments& arguments,
     context.err << "ginnel: applies to this member only: plain memberlist cannot distribute keys, "
                    "so run this on every member\n";
   }
-  if (!keyring->failed.empty()) return 1;
+  if (!keyring->failed.empty()) return kExitFailed;
   if (keyring->answered >= keyring->members) return 0;
   return Fail(Error{Errc::kTimeout,
                     arguments.command + ": " +
@@ -78,7 +78,7 @@ std::vector<Command> cluster_key_commands() {
       {.name = "key ls",
        .summary = "List the keys of this node or gossip cluster",
        .examples = {"ginnel key ls", "ginnel key ls --json"},
-       .exits = {1, 3, 4, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = as_owner<run_key_ls>},
       {.name = "keyring",
        .summary = "Change the keyring of every member of a gossip cluster",
@@ -89,7 +89,7 @@ std::vector<Command> cluster_key_commands() {
              .flags = {{.name = "--install", .value = "FILE", .description = "add a key"},
                        {.name = "--use", .value = "FILE", .description = "make it the primary key"},
                        {.name = "--remove", .value = "FILE", .description = "remove a key"}}}},
-       .exits = {1, 3, 4, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = run_keyring,
        .notes = "FILE (- for stdin) contains a base64 key. `ginnel key ls` lists the keys."},
   };

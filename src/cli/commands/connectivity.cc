@@ -11,7 +11,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr int kUnreachableExit = 6;
 // Protocol limit on PING padding.
 constexpr std::int64_t kPingBytesMax = 1440;
 constexpr Nanoseconds kPingIntervalMin = 10ms;  // the daemon's limit
@@ -62,7 +61,7 @@ void print_ping_loss(Context& context, const PingTotals& totals) {
 Outcome ping_result(const Arguments& arguments, const PingTotals& totals) {
   if (!arguments.has("--until-direct")) {
     if (totals.received > 0) return 0;
-    return kUnreachableExit;
+    return kExitUnreachable;
   }
   if (totals.direct) return 0;
   if (totals.reason == "R_RELAY_BETTER") {
@@ -174,14 +173,14 @@ std::vector<Command> connectivity_commands() {
                               .default_value = "56"},
                              {.name = "--until-direct",
                               .description = "stop at the first reply over a direct path"}}}},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_ping},
       {.name = "why",
        .synopsis = "PEER",
        .summary = "Explain the path to a peer, name or address, with fixes",
        .examples = {"ginnel why bob", "ginnel why 192.168.7.20",
                     "ginnel why bob --json | jq .attempts[]"},
-       .exits = {1, 3, 4, 5, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitInterrupted},
        .run = run_why},
       {.name = "wait",
        .summary = "Wait until this node or a peer is online",
@@ -199,7 +198,8 @@ std::vector<Command> connectivity_commands() {
                               .value = "S",
                               .description = "give up after S seconds",
                               .default_value = "never"}}}},
-       .exits = {1, 3, 4, 5, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .run = run_wait,
        .notes = "With --peer, also waits until the peer's name resolves on this host, unless the "
                 "node has no TUN device or dns.names is \"off\"."},

@@ -15,8 +15,6 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr int kUnhealthyExit = 8;
-constexpr int kNoHubExit = 6;
 // A hung daemon must not block diagnostics.
 constexpr auto kStatusTimeout = std::chrono::seconds(3);
 
@@ -102,7 +100,7 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
   const bool healthy = std::ranges::all_of(found.checks, [](const diagnostics::Check& check) {
     return check.severity == diagnostics::Severity::kOk;
   });
-  return healthy ? 0 : kUnhealthyExit;
+  return healthy ? kExitOk : kExitDegraded;
 }
 
 std::vector<Address> overlay_of(const diagnostics::NodeFacts& node) {
@@ -153,7 +151,7 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
                                  : sanitize_text(context, render_netcheck(report)));
   const bool by_tcp =
       std::ranges::any_of(survey.hubs, &diagnostics::SurveyedHub::is_reachable_by_tcp);
-  return node.hubs.empty() || survey.any_response() || by_tcp ? 0 : kNoHubExit;
+  return node.hubs.empty() || survey.any_response() || by_tcp ? kExitOk : kExitUnreachable;
 }
 
 }  // namespace
@@ -163,7 +161,7 @@ std::vector<Command> diagnostic_commands() {
       {.name = "netcheck",
        .summary = "Check network conditions: NAT, UDP, MTU, RTT and clock",
        .examples = {"ginnel netcheck", "ginnel netcheck --json | jq .nat"},
-       .exits = {1, 4, 6},
+       .exits = {kExitFailed, kExitPermission, kExitUnreachable},
        .run = as_owner<run_netcheck>},
       {.name = "doctor",
        .summary = "Diagnose problems on this host and suggest fixes",
@@ -172,7 +170,7 @@ std::vector<Command> diagnostic_commands() {
        .groups = {{.title = "Fixes",
                    .flags = {{.name = "--fix",
                               .description = "apply safe fixes to sysctls and file permissions"}}}},
-       .exits = {1, 8},
+       .exits = {kExitFailed, kExitDegraded},
        .run = as_owner<run_doctor>},
   };
 }

@@ -325,7 +325,8 @@ std::vector<Command> file_commands() {
                               .value = "S",
                               .description = "fail if the receiver is unreachable for S seconds",
                               .default_value = "60"}}}},
-       .exits = {1, 3, 4, 5, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .args_limit = kFilesMax,
        .run = run_send},
       {.name = "recv",
@@ -343,7 +344,7 @@ std::vector<Command> file_commands() {
                        {.name = "--replace",
                         .description =
                             "allow `send --force` and resent directories to overwrite files"}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_recv},
   };
 }

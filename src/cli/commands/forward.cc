@@ -69,7 +69,7 @@ struct ForwardRuntime {
       loop->set(retry, io::now() + 1s);
     });
     loop->run();
-    return 130;
+    return kExitInterrupted;
   }
 };
 
@@ -194,7 +194,7 @@ std::vector<Command> forward_commands() {
        .synopsis = "LOCAL PEER:PORT",
        .summary = "Forward a local TCP port to a peer",
        .examples = {"ginnel forward 8080 bob:80", "ginnel forward 127.0.0.1:2222 bob:22"},
-       .exits = {1, 3, 4, 5, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitInterrupted},
        .run = run_forward,
        .notes = "Reaches a port that the peer publishes with `ginnel serve` or a program's "
                 "listen(), and otherwise a server on its host. For published ports, PEER may be "
@@ -210,13 +210,14 @@ std::vector<Command> forward_commands() {
                               .value = "HOST:PORT",
                               .description = "forward connections to this address",
                               .default_value = "127.0.0.1:PORT"}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_serve},
       {.name = "nc",
        .synopsis = "HOST PORT",
        .summary = "Connect standard input and output to a TCP port",
        .examples = {"ginnel nc bob 22", "ginnel nc 192.168.7.9 9100"},
-       .exits = {1, 3, 4, 5, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .run = run_nc,
        .notes = "HOST is a member or a host behind an accepted route. Needs no TUN device, and "
                 "exits when the server stops sending and input from a file or pipe has ended. For "

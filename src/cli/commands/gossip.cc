@@ -193,7 +193,7 @@ std::vector<Command> gossip_commands() {
                               .value = "L",
                               .description = "only communicate with members that use this label"},
                              {.name = "--no-compression", .description = "disable compression"}}}},
-       .exits = {1, 4, 6, 130},
+       .exits = {kExitFailed, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = as_owner<run_gossip>,
        .conflicts = {{"--tag", "--meta"}}}};
 }

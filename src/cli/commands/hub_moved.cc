@@ -51,7 +51,7 @@ std::vector<Command> hub_moved_commands() {
        .synopsis = "HOST[:PORT]",
        .summary = "Point this node at a hub's new address",
        .examples = {"ginnel hub moved 198.51.100.7", "ginnel hub moved hub.example.net:7700"},
-       .exits = {1, 3, 4, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_hub_moved,
        .notes = "Use this when the only hub has moved and is unreachable. The address is accepted "
                 "once the hub authenticates there. Running it on one node is enough: other peers "

@@ -68,7 +68,8 @@ Command ip_command() {
                             {.name = "--endpoints",
                              .description =
                                  "ask the node for its public and LAN endpoints instead"}}}},
-      .exits = {1, 3, 4, 5, 6, 130},
+      .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                kExitInterrupted},
       .run = run_ip,
       .notes = "Prints one address, preferring IPv4. With --json, prints all of them.",
       .conflicts = {{"--ipv4", "--ipv6"}, {"--endpoints", "--ipv4"}, {"--endpoints", "--ipv6"}}};

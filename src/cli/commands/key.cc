@@ -78,7 +78,7 @@ std::vector<Command> node_key_commands() {
        .examples = {"ginnel key new -o network.secret",
                     "(umask 077; ginnel key new > network.secret)"},
        .groups = {to_file},
-       .exits = {1, 4},
+       .exits = {kExitFailed, kExitPermission},
        .run = run_key_new,
        .lost_output_hint = "the secret was discarded; run `ginnel key new` again"},
       {.name = "key rotate",
@@ -87,7 +87,7 @@ std::vector<Command> node_key_commands() {
        .groups = {{.title = "Confirmation",
                    .flags = {{.name = "--yes",
                               .description = "even if WireGuard clients have the old key"}}}},
-       .exits = {1, 3, 4, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_key_rotate},
   };
 }

@@ -260,7 +260,8 @@ Command kv_move_command() {
                       .flags = {{.name = "--force",
                                  .description =
                                      "proceed if the store is full, or no other node is online"}}}},
-          .exits = {1, 3, 4, 5, 6, 130},
+          .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                    kExitInterrupted},
           .run = run_kv_move,
           .notes =
               "Needs an admin key. It stops the store, copies it, and starts a new generation, in "
@@ -286,7 +287,8 @@ Command kv_restore_command() {
                             {.name = "--force",
                              .description =
                                  "confirm that the unreachable current store is not running"}}}},
-      .exits = {1, 3, 4, 5, 6, 130},
+      .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                kExitInterrupted},
       .run = run_kv_restore,
       .notes =
           "Needs an admin key. FILE comes from `ginnel hub backup` on a hub that served the "

@@ -73,7 +73,7 @@ std::vector<Command> level_commands() {
              .flags = {{.name = "--raise", .description = "enable the formats of this release"},
                        {.name = "--force",
                         .description = "even if some nodes are too old or have not been seen"}}}},
-       .exits = {1, 3, 4, 5},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound},
        .run = run_level,
        .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, and "
                 "2 for those of 0.4. Hubs and nodes with an admin key also list the nodes that are "

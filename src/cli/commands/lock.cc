@@ -60,7 +60,8 @@ std::vector<Command> lock_commands() {
                    .description = "wait up to S seconds for the lock",
                    .default_value = "forever"},
                   {.name = "--list", .description = "list the locks and their holders instead"}}}},
-       .exits = {1, 3, 4, 6, 9, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitNoQuorum,
+                 kExitInterrupted},
        .args_limit = kLockArgsMax,
        .run = run_lock,
        .notes =

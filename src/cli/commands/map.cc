@@ -80,7 +80,7 @@ Command map_command() {
             .flags = {{.name = "--dot",
                        .description =
                            "output a Graphviz graph (hubs as boxes, relayed paths dashed)"}}}},
-      .exits = {1, 3, 4},
+      .exits = {kExitFailed, kExitNotRunning, kExitPermission},
       .run = run_map,
       .notes = "The data comes from a hub. Nodes report their links every 30 s and on each change.",
       .conflicts = {{"--dot", "--json"}}};

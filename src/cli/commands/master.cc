@@ -182,7 +182,7 @@ std::vector<Command> master_commands() {
                    .flags = {{.name = "--allow-provisional",
                               .description =
                                   "accept a provisional Master, which has no fencing token"}}}},
-       .exits = {1, 3, 4, 9, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNoQuorum, kExitInterrupted},
        .run = run_master,
        .notes = "The fencing token only increases. Storage that rejects writes with an older token "
                 "is safe from a deposed Master. CMD receives GINNEL_MASTER, GINNEL_MASTER_ID, "
@@ -191,7 +191,8 @@ std::vector<Command> master_commands() {
        .synopsis = "NODE",
        .summary = "Exclude a hub or witness from elections",
        .examples = {"ginnel hub demote hub-b"},
-       .exits = {1, 3, 4, 5, 6, 9},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitNoQuorum},
        .run = run_demote,
        .notes = "A demoted hub remains a hub. Use this before extended downtime. To remove a hub "
                 "from the network permanently, use `ginnel revoke --retire`. Only a hub's own vote "
@@ -200,7 +201,8 @@ std::vector<Command> master_commands() {
        .synopsis = "NODE",
        .summary = "Let a demoted hub vote, or make a peer a witness",
        .examples = {"ginnel hub promote hub-b", "ginnel hub promote alice"},
-       .exits = {1, 3, 4, 5, 6, 9},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitNoQuorum},
        .run = run_promote,
        .notes =
            "New hubs (`ginnel invite --hub --name NAME`) vote automatically. Two hubs cannot "
@@ -219,7 +221,7 @@ std::vector<Command> master_commands() {
              .flags = {{.name = "--slot",
                         .value = "N",
                         .description = "slot (0 to 31) to use if the hub does not know its own"}}}},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_recover,
        .notes = "HUB defaults to this node, or to the only hub that is online. Refuses while a "
                 "healthy majority of the voters is reachable."},

@@ -301,7 +301,8 @@ std::vector<Command> messaging_commands() {
                              {.name = "--all",
                               .description =
                                   "broadcast to all members, best effort, without rebroadcast"}}}},
-       .exits = {1, 3, 4, 5, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .args_limit = kPeersMax,
        .run = run_msg,
        .argument_flag = "--all"},

@@ -103,7 +103,7 @@ Outcome finish_netcat_upload(const Context& context, DescriptorCopy& upload, int
   while (!upload.has_ended()) {
     pollfd ready[] = {upload.awaited(), {socket, 0, 0}, {context.interrupt_fd, POLLIN, 0}};
     ::poll(ready, std::size(ready), -1);
-    if (ready[2].revents != 0) return 130;
+    if (ready[2].revents != 0) return kExitInterrupted;
     if (ready[0].revents != 0) {
       if (!upload.step()) return Fail(netcat_error(errno));
     } else if (ready[1].revents != 0) {
@@ -121,13 +121,13 @@ Outcome relay_standard_streams(const Context& context, int socket) {
   while (!download.has_ended()) {
     pollfd ready[] = {upload.awaited(), download.awaited(), {context.interrupt_fd, POLLIN, 0}};
     ::poll(ready, std::size(ready), -1);
-    if (ready[2].revents != 0) return 130;
+    if (ready[2].revents != 0) return kExitInterrupted;
     if (ready[0].revents != 0) {
       if (!upload.step()) upload_error = errno;
       if (upload.has_ended()) ::shutdown(socket, SHUT_WR);
     }
     if (ready[1].revents != 0 && !download.step())
-      return errno == EPIPE ? Outcome(141) : Fail(netcat_error(errno));
+      return errno == EPIPE ? Outcome(kExitBrokenPipe) : Fail(netcat_error(errno));
   }
   if (!upload.has_ended() && !is_stdin_bidirectional())
     return finish_netcat_upload(context, upload, socket);

@@ -99,7 +99,7 @@ Command nodes_set_command() {
                              .description = "rename it, or approve its name for the policy"},
                             kOwnerFlag,
                             kUntilFlag}}},
-      .exits = {1, 3, 4, 5, 6},
+      .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
       .run = run_nodes_set,
       .notes =
           "Other tags are unchanged. The change applies network-wide immediately, even if the node "

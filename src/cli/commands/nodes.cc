@@ -77,7 +77,7 @@ std::vector<Command> nodes_commands() {
                              {.name = "--all",
                               .description = "include ephemeral nodes that have stopped"}}},
                   page_flags()},
-       .exits = {1, 3, 4, 5},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound},
        .run = run_nodes,
        .notes = "Works on hubs and on nodes with an admin key. To modify a node, see `ginnel nodes "
                 "set`, `ginnel nodes readmit` and `ginnel revoke`."},
@@ -85,7 +85,7 @@ std::vector<Command> nodes_commands() {
        .synopsis = "PEER",
        .summary = "Confirm an expired or unconfirmed node (admin)",
        .examples = {"ginnel nodes readmit laptop", "ginnel nodes readmit laptop --json"},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_nodes_readmit,
        .notes = "Works before and after the certificate expires. The node reconnects without a "
                 "token, and keeps its Id, name, addresses and tags."},

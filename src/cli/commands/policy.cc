@@ -134,7 +134,7 @@ Outcome run_policy_diff(Context& context, const Arguments& arguments) {
     context.err << sanitize_text(context, approval_lines(result->approved, "would approve") +
                                               warning_lines(result->warnings, "") +
                                               stale_export_lines(result->stale_exports, ""));
-  return arguments.has("--exit-code") && result->changed ? 1 : 0;
+  return arguments.has("--exit-code") && result->changed ? kExitFailed : kExitOk;
 }
 
 Outcome run_policy_apply(Context& context, const Arguments& arguments) {
@@ -199,7 +199,7 @@ Outcome run_policy_test(Context& context, const Arguments& arguments) {
   const auto verdict =
       print_response<doc::PolicyVerdict>(context, arguments, response, render_policy_test);
   if (!verdict) return Fail(verdict.error());
-  return verdict->reachable ? 0 : 1;
+  return verdict->reachable ? kExitOk : kExitFailed;
 }
 
 }  // namespace
@@ -211,7 +211,7 @@ std::vector<Command> policy_commands() {
        .summary = "Validate a policy file and run its tests, offline",
        .examples = {"ginnel policy check policy.toml",
                     "ginnel policy show | ginnel policy check -"},
-       .exits = {1, 4, 7},
+       .exits = {kExitFailed, kExitPermission, kExitConfig},
        .run = run_policy_check,
        .notes = "FILE (- for stdin) is TOML. It needs [[allow]] sections with the lists from, to "
                 "and what (see `ginnel help config`), or else allow = \"all\". It may have "
@@ -225,7 +225,7 @@ std::vector<Command> policy_commands() {
        .groups = {{.title = "Output",
                    .flags = {{.name = "--exit-code",
                               .description = "exit with 1 if there are changes"}}}},
-       .exits = {1, 3, 4, 7},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitConfig},
        .run = run_policy_diff,
        .notes = "Also runs the file's tests with the nodes' actual tags. Needs no admin key."},
       {.name = "policy apply",
@@ -240,7 +240,7 @@ std::vector<Command> policy_commands() {
                               .default_value = "60s"},
                              {.name = "--confirm",
                               .description = "apply without rollback, even if it locks you out"}}}},
-       .exits = {1, 3, 4, 6, 7},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitConfig},
        .run = run_policy_apply,
        .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. "
                 "See `ginnel policy check --help` for the format.",
@@ -249,7 +249,7 @@ std::vector<Command> policy_commands() {
        .synopsis = "[ID]",
        .summary = "Confirm a pending policy (admin)",
        .examples = {"ginnel policy confirm", "ginnel policy confirm --json"},
-       .exits = {1, 3, 4, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_policy_confirm,
        .notes = "Another admin's change needs its ID from `ginnel policy show`."},
       {.name = "policy rollback",
@@ -260,14 +260,14 @@ std::vector<Command> policy_commands() {
                    .flags = {{.name = "--trial",
                               .value = "TIME",
                               .description = "revert after this time unless confirmed"}}}},
-       .exits = {1, 3, 4, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_policy_rollback,
        .notes = "If the last change was not confirmed, only that change is canceled. `ginnel "
                 "audit` lists the IDs of earlier policies."},
       {.name = "policy show",
        .summary = "Show the policy that this node enforces",
        .examples = {"ginnel policy show", "ginnel policy show --json"},
-       .exits = {1, 3, 4},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission},
        .run = run_policy_show,
        .notes = "Warns about settings that have no effect on this host. The output is valid input "
                 "for `ginnel policy apply`."},
@@ -277,7 +277,7 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy test alice db tcp/5432",
                     "ginnel policy test alice 192.168.7.20 icmp",
                     "ginnel policy test phone wiki tcp/443"},
-       .exits = {1, 3, 4, 5},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound},
        .run = run_policy_test,
        .notes =
            "FROM and TO are nodes, WireGuard clients, addresses or names from the policy's DNS "

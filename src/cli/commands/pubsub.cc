@@ -165,7 +165,7 @@ std::vector<Command> pubsub_commands() {
                               .description = "wait up to S seconds for a slow subscriber",
                               .default_value = "forever"},
                              kHeaderFlag}}},
-       .exits = {1, 3, 4, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = run_pub,
        .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
                 "handled every message. With -, each line of standard input is one message."},
@@ -182,7 +182,7 @@ std::vector<Command> pubsub_commands() {
                              {.name = "--consume",
                               .description =
                                   "also take durable messages and those sent to @any"}}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_sub,
        .notes = "Without --consume, it only observes: it takes no work from the programs that "
                 "consume the channel, and a durable message stays in its outbox. --json also "

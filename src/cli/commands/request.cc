@@ -193,7 +193,8 @@ std::vector<Command> request_commands() {
                               .description = "give up after S seconds",
                               .default_value = "10"},
                              kHeaderFlag}}},
-       .exits = {1, 3, 4, 5, 6, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .run = run_req},
       {.name = "reply",
        .synopsis = "CHANNEL -- CMD…",
@@ -208,7 +209,7 @@ std::vector<Command> request_commands() {
                              {.name = "--query",
                               .description = "answer the gossip queries named CHANNEL instead"},
                              kAllowFlag}}},
-       .exits = {1, 3, 4, 130},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .args_limit = kReplyArgsMax,
        .run = run_reply,
        .notes = "CMD receives GINNEL_FROM_NAME, GINNEL_FROM_ID, GINNEL_CHANNEL and, in "

@@ -51,7 +51,7 @@ std::vector<Command> route_commands() {
       {.name = "route ls",
        .summary = "List subnet routes and exit nodes",
        .examples = {"ginnel route ls", "ginnel route ls --json"},
-       .exits = {1, 3, 4},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission},
        .run = run_route_ls,
        .notes =
            "States: own (advertised by this node), offered (advertised but not accepted), "
@@ -66,7 +66,7 @@ std::vector<Command> route_commands() {
                    .flags = {{.name = "--no-masquerade",
                               .description = "preserve source addresses; the subnet needs a return "
                                              "route to this node"}}}},
-       .exits = {1, 3, 4, 7},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitConfig},
        .run = run_route_add,
        .notes = "Other nodes use it through the policy or `ginnel route accept`. 0.0.0.0/0 and "
                 "::/0 make this an exit node. Forwarding is limited to the advertised ranges and "
@@ -83,7 +83,7 @@ std::vector<Command> route_commands() {
                               .description = "trusted router, by name or tag; may be repeated",
                               .default_value = "the current advertiser",
                               .repeatable = true}}}},
-       .exits = {1, 3, 4, 5, 7},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitConfig},
        .run = run_route_accept,
        .notes = "Replaces any routers previously accepted for this range, and also covers its "
                 "subnets. `any` matches all subnets but not exit nodes."},
@@ -91,7 +91,7 @@ std::vector<Command> route_commands() {
        .synopsis = "RANGE|any",
        .summary = "Stop advertising or using a route",
        .examples = {"ginnel route rm 192.168.7.0/24", "ginnel route rm 0.0.0.0/0"},
-       .exits = {1, 3, 4, 7},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitConfig},
        .run = run_route_rm,
        .notes = "A route that the policy assigns is refused until `ginnel route accept RANGE`."},
   };

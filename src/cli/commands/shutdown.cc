@@ -213,7 +213,7 @@ std::vector<Command> shutdown_commands() {
                               .value = "ACTION",
                               .description = "keep, remove, or auto: remove if unused",
                               .default_value = "auto"}}}},
-       .exits = {1, 4, 6},
+       .exits = {kExitFailed, kExitPermission, kExitUnreachable},
        .run = as_owner<run_down>},
       {.name = "leave",
        .summary = "Leave the network gracefully and stop",
@@ -222,7 +222,7 @@ std::vector<Command> shutdown_commands() {
                    .flags = {{.name = "--forget",
                               .description =
                                   "leave permanently: release the name, erase keys and state"}}}},
-       .exits = {1, 4, 6},
+       .exits = {kExitFailed, kExitPermission, kExitUnreachable},
        .run = as_owner<run_leave>},
   };
 }

@@ -79,7 +79,7 @@ Command top_command() {
                                  .value = "N",
                                  .description = "print N tables, one per second, then exit",
                                  .letter = 'c'}}}},
-          .exits = {1, 3, 4},
+          .exits = {kExitFailed, kExitNotRunning, kExitPermission},
           .run = run_top,
           .notes =
               "Rates are in bits per second. Press t, n, r or l to sort by traffic, name, RTT or "

@@ -159,7 +159,7 @@ std::vector<Command> wg_commands() {
                               .value = "HOST:PORT",
                               .description = "gateway address for the client, or auto",
                               .default_value = "its public address"}}}},
-       .exits = {1, 3, 4, 5, 6},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_wg_export,
        .lost_output_hint =
            "the private key was lost; `ginnel revoke` this client and export it again",
