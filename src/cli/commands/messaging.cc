@@ -17,7 +17,6 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr int kSomeFailed = 6;
 constexpr std::size_t kPeersMax = 1024;
 constexpr Nanoseconds kAckTimeoutDefault = 10s;
 // Without --ack, how long the command waits for the outcome before leaving it to the daemon.
@@ -65,7 +64,7 @@ Outcome report_failures(Context& context, const Arguments& arguments,
     context.err << "  -> if " << peers.back() << " is a channel, use --channel " << peers.back()
                 << "; if it is part of the message, quote the whole message\n";
   }
-  return failed.empty() ? 0 : kSomeFailed;
+  return failed.empty() ? 0 : kExitUnreachable;
 }
 
 // A gossip member is not a node, so the library cannot attach to it. All of stdin is one message.
@@ -106,7 +105,7 @@ class Sender {
       if (auto sent = send(line); !sent) return Fail(sent.error());
       // A pipeline outlasts an outage or restart of its receiver.
       for (Failed& loss : writer_.take_losses()) {
-        status = kSomeFailed;
+        status = kExitUnreachable;
         if (peers_.size() > 1 || loss.error.code == Errc::kDenied) {
           failed_.push_back(std::move(loss));
         } else {

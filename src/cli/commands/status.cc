@@ -11,7 +11,6 @@
 namespace ginnel::cli {
 namespace {
 
-constexpr int kDegraded = 8;
 // Upper bound for --last; more than the daemon buffers.
 constexpr std::int64_t kLastLinesMax = 1'000'000;
 
@@ -73,7 +72,7 @@ Outcome status_once(Context& context, const Arguments& arguments) {
   } else {
     print_either(context, arguments, *response, render_status(*status, style_of(context)));
   }
-  return arguments.has("--check") && is_degraded(*status) ? kDegraded : 0;
+  return arguments.has("--check") && is_degraded(*status) ? kExitDegraded : 0;
 }
 
 Outcome run_status(Context& context, const Arguments& arguments) {
