@@ -163,8 +163,8 @@ constexpr std::array kKeyDescriptions = {
                    "Client URLs of an etcd cluster, such as https://10.0.0.5:2379. If set, "
                    "etcd elects the Master and confirms locks. Must be the same on all hubs."},
     KeyDescription{"hub.etcd_ttl",
-                   "TTL of the Master's etcd lease, from 2s to 60s. Defaults to 3s. With a longer "
-                   "one, holders can lose their locks when the Master fails."},
+                   "TTL of the Master's etcd lease, from 2s to 60s. With a TTL above the "
+                   "default, holders can lose their locks when the Master fails."},
     KeyDescription{
         "hub.etcd_ca_file",
         "PEM file with the CA certificates for etcd. Defaults to the system's trust store."},
@@ -238,7 +238,7 @@ constexpr std::string_view kAllowHelp =
 std::string key_lines(const config::Key& key) {
   const auto entry = std::ranges::find(kKeyDescriptions, key.path, &KeyDescription::path);
   std::string text(entry == kKeyDescriptions.end() ? "" : entry->text);
-  if (!key.default_value.empty()) text += " Default: " + std::string(key.default_value);
+  if (!key.default_value.empty()) text += " Default: " + key.default_value;
   return "  " + std::string(key.path) + "\n" + wrapped(text, "      ") + "\n";
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/address.h"
+#include "base/defaults.h"
 #include "base/instant.h"
 #include "crypto/keys.h"
 #include "proto/path/preference.h"
@@ -50,7 +51,7 @@ struct HubConfig {
     return public_text.empty() && public_endpoint ? public_endpoint->text() : public_text;
   }
   // Minimum election timeout. Extended when the RTT between hubs is high.
-  Nanoseconds election_timeout = 500ms;
+  Nanoseconds election_timeout = defaults::kElectionTimeout;
   // Disables elections. The driver obtains the Master from an external service instead.
   bool external_master = false;
   // Additional TCP endpoints: ports on the public address, and the "HOST:PORT" of a reverse proxy.
@@ -71,12 +72,12 @@ struct HubConfig {
 struct Settings {
   bool punch = true;         // a change affects only new sessions
   bool port_search = false;  // the driver must serve Node::port_searches()
-  std::uint32_t probes_per_second = 500;
-  Nanoseconds resolve_timeout = 10s;
+  std::uint32_t probes_per_second = defaults::kProbesPerSecond;
+  Nanoseconds resolve_timeout = defaults::kResolveTimeout;
   // How long a peer may be silent before its undelivered messages are returned to the sender.
-  Nanoseconds retain = 30s;
+  Nanoseconds retain = defaults::kRetain;
   // Maximum duplication and FEC overhead, as a fraction of payload bytes.
-  double overhead_max = 0.2;
+  double overhead_max = defaults::kOverheadMax;
   // Of a hub or peer relay, in bytes per second. A hub may have relay::kSignalingOnly.
   std::uint64_t relay_rate = relay::kUnlimited;
   path::Preference prefer = path::Preference::kAuto;
@@ -103,7 +104,7 @@ struct Config : Settings {
   std::optional<std::vector<Id>> allow{};
   // The node watches all nodes, and all that a rule lets it reach, only up to this many. With 0,
   // everything is looked up on demand.
-  std::uint32_t watch_limit = 256;
+  std::uint32_t watch_limit = defaults::kWatchLimit;
   bool connect_eagerly = false;      // watch all nodes, and connect to the online ones up front
   bool stop_without_hubs = false;    // block peer traffic while no hub is reachable
   bool lan_discovery = false;        // the driver must serve Node::lan_discovery()

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/address.h"
+#include "base/defaults.h"
 #include "base/instant.h"
 
 namespace ginnel::path {
@@ -20,7 +21,7 @@ class ProbeBudget {
   static constexpr std::size_t kAddressesMax = 2048;
 
   struct Options {
-    std::uint32_t probes_per_second = 500;  // [punch] probes_per_second
+    std::uint32_t probes_per_second = defaults::kProbesPerSecond;
   };
   explicit ProbeBudget(const Options& options) : options_(options) {}
   ProbeBudget(const ProbeBudget&) = delete;

@@ -1,5 +1,5 @@
-// The typed contents of ginnel.toml, produced by load.h according to schema.cc. An empty optional
-// generally means "auto".
+// The typed contents of ginnel.toml, produced by load.h according to schema.cc. The initializers
+// are the defaults, which the schema displays. An empty optional generally means "auto".
 #pragma once
 #include <ginnel/id.h>
 
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/address.h"
+#include "base/defaults.h"
 #include "base/instant.h"
 #include "base/route_rule.h"
 #include "crypto/keys.h"
@@ -68,9 +69,9 @@ struct Config {
     std::optional<Nanoseconds> heartbeat;  // default: 2 s to hubs, adaptive to peers
     bool lan_discovery = true;
     bool metered = false;
-    Nanoseconds resolve_timeout = 10s;
-    Nanoseconds retain = 30s;
-    std::uint32_t watch_limit = 256;
+    Nanoseconds resolve_timeout = defaults::kResolveTimeout;
+    Nanoseconds retain = defaults::kRetain;
+    std::uint32_t watch_limit = defaults::kWatchLimit;
     std::string ignore_unreadable;
     std::string secret_file;               // if empty, nodes enroll by token
     std::optional<std::vector<Id>> allow;  // default: any valid certificate
@@ -107,7 +108,7 @@ struct Config {
   struct Punch {
     bool enable = true;
     bool search = true;
-    std::uint32_t probes_per_second = 500;
+    std::uint32_t probes_per_second = defaults::kProbesPerSecond;
   } punch;
   struct Paths {
     path::Preference prefer = path::Preference::kAuto;
@@ -127,7 +128,7 @@ struct Config {
   struct Link {
     bool tcp = true;
     bool repair = true;
-    double overhead_max = 0.2;  // 0..1
+    double overhead_max = defaults::kOverheadMax;  // 0..1
   } link;
   struct Gossip {
     GossipPreset preset = GossipPreset::kWan;
@@ -146,7 +147,7 @@ struct Config {
     std::optional<std::uint16_t> probe_port;   // default: port + 1
     std::vector<Endpoint> tcp;                 // additional TCP listeners
     std::optional<HubAddress> tcp_front;       // a reverse proxy
-    Nanoseconds election_timeout = 500ms;
+    Nanoseconds election_timeout = defaults::kElectionTimeout;
     Etcd etcd;
     bool is_relay_off = false;
     std::uint64_t relay_rate = 0;  // bits per second; 0 is unlimited

@@ -218,7 +218,7 @@ class Loader {
       if (out_.config.hub ? path == "relay.rate" : path.starts_with("hub.")) continue;
       const auto it = explicit_keys_.find(path);
       if (it == explicit_keys_.end()) {
-        out_.settings.push_back({path, std::string(key.default_value), "default"});
+        out_.settings.push_back({path, key.default_value, "default"});
       } else {
         out_.settings.push_back({path, to_toml(it->second->value), origin_of(*it->second)});
       }

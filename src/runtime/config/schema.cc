@@ -18,35 +18,6 @@ namespace {
 
 using AssignError = std::optional<std::string>;  // nullopt on success
 
-template <class T>
-struct Choice {
-  std::string_view name;
-  T value;
-};
-
-template <class T>
-AssignError assign_enum(T& field, const std::string& text,
-                        std::initializer_list<Choice<T>> choices) {
-  std::string names;
-  for (const auto& choice : choices) {
-    if (choice.name == text) {
-      field = choice.value;
-      return std::nullopt;
-    }
-    names += (names.empty() ? "\"" : ", \"") + std::string(choice.name) + "\"";
-  }
-  return "must be one of " + names;
-}
-
-AssignError assign_boolean(bool& field, const Value& v) {
-  field = v.boolean;
-  return std::nullopt;
-}
-
-AssignError assign_auto_or_off(bool& field, const Value& v) {
-  return assign_enum(field, v.text, {{"auto", true}, {"off", false}});
-}
-
 template <class Int>
 AssignError assign_in_range(Int& field, std::int64_t value, std::int64_t low, std::int64_t high) {
   if (value < low || value > high)
@@ -63,6 +34,62 @@ AssignError assign_duration(Nanoseconds& field, const std::string& text, Nanosec
     return "must be from " + format_duration(low) + " to " + format_duration(high);
   field = *value;
   return std::nullopt;
+}
+
+// Returns the value of a setting in a file that does not mention it. Here and below,
+// `field` returns a pointer to the setting's member of the given Config.
+auto default_of(auto field) {
+  Config config;
+  config.hub = Config::Hub{};
+  config.wireguard_peers.emplace_back();
+  return *field(config);
+}
+
+Key boolean_key(std::string_view path, bool* (*field)(Config&)) {
+  return {path, KeyType::kBoolean, default_of(field) ? "true" : "false",
+          [=](Config& c, const Value& v) -> AssignError {
+            *field(c) = v.boolean;
+            return std::nullopt;
+          }};
+}
+
+Key integer_key(std::string_view path, auto field, std::int64_t low, std::int64_t high) {
+  return {
+      path, KeyType::kInteger, std::to_string(default_of(field)),
+      [=](Config& c, const Value& v) { return assign_in_range(*field(c), v.integer, low, high); }};
+}
+
+Key duration_key(std::string_view path, Nanoseconds* (*field)(Config&), Nanoseconds low,
+                 Nanoseconds high) {
+  return {path, KeyType::kString, toml_string(format_duration(default_of(field))),
+          [=](Config& c, const Value& v) { return assign_duration(*field(c), v.text, low, high); }};
+}
+
+template <class T>
+struct Choice {
+  std::string_view name;
+  T value;
+};
+
+template <class T>
+Key choice_key(std::string_view path, T* (*field)(Config&), std::vector<Choice<T>> choices) {
+  const auto chosen = std::ranges::find(choices, default_of(field), &Choice<T>::value);
+  return {path, KeyType::kString, toml_string(chosen->name),
+          [=](Config& c, const Value& v) -> AssignError {
+            std::string names;
+            for (const auto& choice : choices) {
+              if (choice.name == v.text) {
+                *field(c) = choice.value;
+                return std::nullopt;
+              }
+              names += (names.empty() ? "" : ", ") + toml_string(choice.name);
+            }
+            return "must be one of " + names;
+          }};
+}
+
+Key auto_or_off_key(std::string_view path, bool* (*field)(Config&)) {
+  return choice_key<bool>(path, field, {{"auto", true}, {"off", false}});
 }
 
 AssignError set_name(Config& c, const Value& v) {
@@ -154,15 +181,6 @@ AssignError set_allow(Config& c, const Value& v) {
   return std::nullopt;
 }
 
-AssignError set_connect(Config& c, const Value& v) {
-  return assign_enum(c.network.connect, v.text,
-                     {{"on-demand", Connect::kOnDemand}, {"eager", Connect::kEager}});
-}
-AssignError set_when_hubs_lost(Config& c, const Value& v) {
-  return assign_enum(c.network.when_hubs_lost, v.text,
-                     {{"continue", WhenHubsLost::kContinue}, {"stop", WhenHubsLost::kStop}});
-}
-
 AssignError set_ignore_unreadable(Config& c, const Value& v) {
   constexpr std::size_t kCodeDigits = 16;
   const bool is_code =
@@ -182,11 +200,6 @@ AssignError set_heartbeat(Config& c, const Value& v) {
   return std::nullopt;
 }
 
-AssignError set_tun_enable(Config& c, const Value& v) {
-  return assign_enum(
-      c.tun.enable, v.text,
-      {{"auto", TunEnable::kAuto}, {"yes", TunEnable::kYes}, {"no", TunEnable::kNo}});
-}
 // Accepts only "auto", because addresses are assigned by the enrolling hub.
 AssignError only_auto(Config&, const Value& v) {
   if (v.text != "auto") return "must be \"auto\": addresses are assigned automatically";
@@ -215,16 +228,6 @@ AssignError set_overhead_max(Config& c, const Value& v) {
   if (!ratio) return "must be from \"0%\" to \"100%\"";
   c.link.overhead_max = *ratio;
   return std::nullopt;
-}
-AssignError set_probes(Config& c, const Value& v) {
-  // At a lower rate, a birthday search outlasts the probing timeout, which the peer enforces too.
-  return assign_in_range(c.punch.probes_per_second, v.integer, 150, 10'000);
-}
-
-AssignError set_gossip_preset(Config& c, const Value& v) {
-  return assign_enum(
-      c.gossip.preset, v.text,
-      {{"lan", GossipPreset::kLan}, {"wan", GossipPreset::kWan}, {"local", GossipPreset::kLocal}});
 }
 
 AssignError set_hub_public(Config& c, const Value& v) {
@@ -257,12 +260,6 @@ AssignError set_relay_rate(Config& c, const Value& v) {
   if (!error) return std::nullopt;
   return *error + "; \"off\" disables relaying";
 }
-AssignError set_paths_prefer(Config& c, const Value& v) {
-  return assign_enum(c.paths.prefer, v.text,
-                     {{"auto", path::Preference::kAuto},
-                      {"direct", path::Preference::kDirect},
-                      {"fastest", path::Preference::kFastest}});
-}
 AssignError assign_interfaces(std::vector<std::string>& out, const Value& v) {
   for (const Value& item : v.items) {
     const std::string& name = item.text;
@@ -288,151 +285,6 @@ AssignError set_control_group(Config& c, const Value& v) {
   return std::nullopt;
 }
 
-AssignError set_log_level(Config& c, const Value& v) {
-  return assign_enum(c.log.level, v.text,
-                     {{"trace", LogLevel::kTrace},
-                      {"debug", LogLevel::kDebug},
-                      {"info", LogLevel::kInfo},
-                      {"warn", LogLevel::kWarn},
-                      {"error", LogLevel::kError}});
-}
-AssignError set_log_format(Config& c, const Value& v) {
-  return assign_enum(c.log.format, v.text,
-                     {{"auto", LogFormat::kAuto},
-                      {"journald", LogFormat::kJournald},
-                      {"text", LogFormat::kText},
-                      {"json", LogFormat::kJson}});
-}
-
-constexpr std::array kKeys = {
-    Key{"node.name", KeyType::kString, "", set_name},
-    Key{"node.listen", KeyType::kListen, "", set_listen},
-    Key{"node.public", KeyType::kString, "", set_node_public},
-    Key{"network.hubs", KeyType::kStringList, "[]", set_hubs},
-    Key{"network.proxy", KeyType::kString, "", set_proxy},
-    Key{"network.cidr", KeyType::kString, "", set_cidr},
-    Key{"network.secret_file", KeyType::kString, "", set_secret_file},
-    Key{"network.allow", KeyType::kStringList, "", set_allow},
-    Key{"network.connect", KeyType::kString, "\"on-demand\"", set_connect},
-    Key{"network.when_hubs_lost", KeyType::kString, "\"continue\"", set_when_hubs_lost},
-    Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
-    Key{"network.lan_discovery", KeyType::kBoolean, "true",
-        [](Config& c, const Value& v) { return assign_boolean(c.network.lan_discovery, v); }},
-    Key{"network.metered", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.network.metered, v); }},
-    Key{"network.resolve_timeout", KeyType::kString, "\"10s\"",
-        [](Config& c, const Value& v) {
-          return assign_duration(c.network.resolve_timeout, v.text, 0s, 10min);
-        }},
-    Key{"network.retain", KeyType::kString, "\"30s\"",
-        [](Config& c, const Value& v) {
-          return assign_duration(c.network.retain, v.text, 1s, 10min);
-        }},
-    Key{"network.ignore_unreadable", KeyType::kString, "\"none\"", set_ignore_unreadable},
-    Key{"network.watch_limit", KeyType::kInteger, "256",
-        [](Config& c, const Value& v) {
-          return assign_in_range(c.network.watch_limit, v.integer, 0, 100'000);
-        }},
-    Key{"tun.enable", KeyType::kString, "\"auto\"", set_tun_enable},
-    Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
-    Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
-    Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
-    Key{"tun.require_firewall", KeyType::kBoolean, "true",
-        [](Config& c, const Value& v) { return assign_boolean(c.tun.require_firewall, v); }},
-    Key{"tun.trusted_interfaces", KeyType::kStringList, "[]",
-        [](Config& c, const Value& v) { return assign_interfaces(c.tun.trusted_interfaces, v); }},
-    Key{"dns.names", KeyType::kString, "\"auto\"",
-        [](Config& c, const Value& v) { return assign_auto_or_off(c.dns.names, v); }},
-    Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
-    Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
-    Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
-    Key{"routes.kill_switch", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.routes.kill_switch, v); }},
-    Key{"routes.native_ipv6", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.routes.native_ipv6, v); }},
-    Key{"routes.udp_servers", KeyType::kStringList, "[]", set_udp_servers},
-    Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
-    Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
-    Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
-    Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},
-    Key{"portmap.enable", KeyType::kBoolean, "true",
-        [](Config& c, const Value& v) { return assign_boolean(c.portmap.enable, v); }},
-    Key{"portmap.lease", KeyType::kString, "\"10m\"",
-        [](Config& c, const Value& v) {
-          return assign_duration(c.portmap.lease, v.text, 4s, 24h);
-        }},
-    Key{"punch.enable", KeyType::kBoolean, "true",
-        [](Config& c, const Value& v) { return assign_boolean(c.punch.enable, v); }},
-    Key{"punch.search", KeyType::kBoolean, "true",
-        [](Config& c, const Value& v) { return assign_boolean(c.punch.search, v); }},
-    Key{"punch.probes_per_second", KeyType::kInteger, "500", set_probes},
-    Key{"link.tcp", KeyType::kString, "\"auto\"",
-        [](Config& c, const Value& v) { return assign_auto_or_off(c.link.tcp, v); }},
-    Key{"link.repair", KeyType::kString, "\"auto\"",
-        [](Config& c, const Value& v) { return assign_auto_or_off(c.link.repair, v); }},
-    Key{"link.overhead_max", KeyType::kString, "\"20%\"", set_overhead_max},
-    Key{"paths.prefer", KeyType::kString, "\"auto\"", set_paths_prefer},
-    Key{"uplinks.exclude", KeyType::kStringList, "[]",
-        [](Config& c, const Value& v) { return assign_interfaces(c.uplinks.exclude, v); }},
-    Key{"uplinks.bypass_vpn", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.uplinks.bypass_vpn, v); }},
-    Key{"relay.enable", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.relay.enable, v); }},
-    Key{"relay.rate", KeyType::kString, "\"100mbit\"",
-        [](Config& c, const Value& v) { return assign_relay_rate(c.relay.rate, v); }},
-    Key{"gossip.preset", KeyType::kString, "\"wan\"", set_gossip_preset},
-    Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
-    Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
-    Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
-    Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
-    Key{"hub.election_timeout", KeyType::kString, "",
-        [](Config& c,
-           const Value& v) { return assign_duration(c.hub->election_timeout, v.text, 100ms, 5s); }},
-    Key{"hub.etcd", KeyType::kStringList, "", set_etcd_urls},
-    Key{"hub.etcd_ttl", KeyType::kString, "",
-        [](Config& c,
-           const Value& v) { return assign_duration(c.hub->etcd.ttl, v.text, 2s, 60s); }},
-    Key{"hub.etcd_ca_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::ca_file>},
-    Key{"hub.etcd_cert_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::cert_file>},
-    Key{"hub.etcd_key_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::key_file>},
-    Key{"hub.etcd_user", KeyType::kString, "", set_etcd_text<&Config::Etcd::user>},
-    Key{"hub.etcd_password_file", KeyType::kString, "",
-        set_etcd_text<&Config::Etcd::password_file>},
-    Key{"hub.relay_rate", KeyType::kString, "\"unlimited\"", set_relay_rate},
-    Key{"control.read_group", KeyType::kString, "",
-        set_control_group<&Config::Control::read_group>},
-    Key{"control.app_group", KeyType::kString, "", set_control_group<&Config::Control::app_group>},
-    Key{"control.admin_group", KeyType::kString, "",
-        set_control_group<&Config::Control::admin_group>},
-    Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
-    Key{"http.public", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.http.is_public, v); }},
-    Key{"http.public_metrics", KeyType::kBoolean, "false",
-        [](Config& c, const Value& v) { return assign_boolean(c.http.has_public_metrics, v); }},
-    Key{"http.names", KeyType::kStringList, "[]", set_http_names},
-    Key{"log.level", KeyType::kString, "\"info\"", set_log_level},
-    Key{"log.format", KeyType::kString, "\"auto\"", set_log_format},
-};
-
-constexpr std::array kPeerKeys = {
-    Key{"wireguard.peer.name", KeyType::kString, "", set_peer_name},
-    Key{"wireguard.peer.public_key", KeyType::kString, "", set_peer_key},
-    Key{"wireguard.peer.endpoint", KeyType::kString, "", set_peer_endpoint},
-    Key{"wireguard.peer.allowed_ips", KeyType::kStringList, "", set_peer_allowed},
-    Key{"wireguard.peer.psk_file", KeyType::kString, "", set_peer_psk},
-    Key{"wireguard.peer.keepalive", KeyType::kInteger, "0",
-        [](Config& c, const Value& v) {
-          return assign_in_range(c.wireguard_peers.back().keepalive_seconds, v.integer, 0, 65'535);
-        }},
-    Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
-};
-
-constexpr auto kKeyPaths = [] {
-  std::array<std::string_view, kKeys.size()> out{};
-  std::ranges::transform(kKeys, out.begin(), &Key::path);
-  return out;
-}();
-
 bool all_strings(const Value& list) {
   return std::ranges::all_of(list.items,
                              [](const Value& v) { return v.type == ValueType::kString; });
@@ -440,14 +292,151 @@ bool all_strings(const Value& list) {
 
 }  // namespace
 
-std::span<const Key> keys() { return kKeys; }
-std::span<const Key> wireguard_peer_keys() { return kPeerKeys; }
-std::span<const std::string_view> key_paths() { return kKeyPaths; }
+// A key without an initializer in Config names its empty value here, such as "[]" or "auto".
+std::span<const Key> keys() {
+  static const std::array kKeys = {
+      Key{"node.name", KeyType::kString, "", set_name},
+      Key{"node.listen", KeyType::kListen, "", set_listen},
+      Key{"node.public", KeyType::kString, "", set_node_public},
+      Key{"network.hubs", KeyType::kStringList, "[]", set_hubs},
+      Key{"network.proxy", KeyType::kString, "", set_proxy},
+      Key{"network.cidr", KeyType::kString, "", set_cidr},
+      Key{"network.secret_file", KeyType::kString, "", set_secret_file},
+      Key{"network.allow", KeyType::kStringList, "", set_allow},
+      choice_key<Connect>("network.connect", [](Config& c) { return &c.network.connect; },
+                          {{"on-demand", Connect::kOnDemand}, {"eager", Connect::kEager}}),
+      choice_key<WhenHubsLost>(
+          "network.when_hubs_lost", [](Config& c) { return &c.network.when_hubs_lost; },
+          {{"continue", WhenHubsLost::kContinue}, {"stop", WhenHubsLost::kStop}}),
+      Key{"network.heartbeat", KeyType::kString, "\"auto\"", set_heartbeat},
+      boolean_key("network.lan_discovery", [](Config& c) { return &c.network.lan_discovery; }),
+      boolean_key("network.metered", [](Config& c) { return &c.network.metered; }),
+      duration_key(
+          "network.resolve_timeout", [](Config& c) { return &c.network.resolve_timeout; }, 0s,
+          10min),
+      duration_key(
+          "network.retain", [](Config& c) { return &c.network.retain; }, 1s, 10min),
+      Key{"network.ignore_unreadable", KeyType::kString, "\"none\"", set_ignore_unreadable},
+      integer_key(
+          "network.watch_limit", [](Config& c) { return &c.network.watch_limit; }, 0, 100'000),
+      choice_key<TunEnable>(
+          "tun.enable", [](Config& c) { return &c.tun.enable; },
+          {{"auto", TunEnable::kAuto}, {"yes", TunEnable::kYes}, {"no", TunEnable::kNo}}),
+      Key{"tun.address", KeyType::kString, "\"auto\"", only_auto},
+      Key{"tun.mtu", KeyType::kStringOrInteger, "\"auto\"", set_tun_mtu},
+      Key{"tun.queues", KeyType::kStringOrInteger, "\"auto\"", set_tun_queues},
+      boolean_key("tun.require_firewall", [](Config& c) { return &c.tun.require_firewall; }),
+      Key{"tun.trusted_interfaces", KeyType::kStringList, "[]",
+          [](Config& c, const Value& v) { return assign_interfaces(c.tun.trusted_interfaces, v); }},
+      auto_or_off_key("dns.names", [](Config& c) { return &c.dns.names; }),
+      Key{"routes.advertise", KeyType::kStringList, "[]", set_advertise},
+      Key{"routes.accept", KeyType::kStringList, "[]", set_accept},
+      Key{"routes.refuse", KeyType::kStringList, "[]", set_refuse},
+      boolean_key("routes.kill_switch", [](Config& c) { return &c.routes.kill_switch; }),
+      boolean_key("routes.native_ipv6", [](Config& c) { return &c.routes.native_ipv6; }),
+      Key{"routes.udp_servers", KeyType::kStringList, "[]", set_udp_servers},
+      Key{"routes.local", KeyType::kStringList, "[]", set_local_ranges},
+      Key{"ports.serve", KeyType::kStringList, "[]", set_served_ports},
+      Key{"ports.forward", KeyType::kStringList, "[]", set_forwarded_ports},
+      Key{"proxy.listen", KeyType::kStringOrInteger, "\"off\"", set_proxy_listen},
+      boolean_key("portmap.enable", [](Config& c) { return &c.portmap.enable; }),
+      duration_key(
+          "portmap.lease", [](Config& c) { return &c.portmap.lease; }, 4s, 24h),
+      boolean_key("punch.enable", [](Config& c) { return &c.punch.enable; }),
+      boolean_key("punch.search", [](Config& c) { return &c.punch.search; }),
+      // At a lower rate, a birthday search outlasts the probing timeout, which the peer enforces
+      // too.
+      integer_key(
+          "punch.probes_per_second", [](Config& c) { return &c.punch.probes_per_second; }, 150,
+          10'000),
+      auto_or_off_key("link.tcp", [](Config& c) { return &c.link.tcp; }),
+      auto_or_off_key("link.repair", [](Config& c) { return &c.link.repair; }),
+      Key{"link.overhead_max", KeyType::kString,
+          toml_string(format_percent(Config::Link().overhead_max)), set_overhead_max},
+      choice_key<path::Preference>("paths.prefer", [](Config& c) { return &c.paths.prefer; },
+                                   {{"auto", path::Preference::kAuto},
+                                    {"direct", path::Preference::kDirect},
+                                    {"fastest", path::Preference::kFastest}}),
+      Key{"uplinks.exclude", KeyType::kStringList, "[]",
+          [](Config& c, const Value& v) { return assign_interfaces(c.uplinks.exclude, v); }},
+      boolean_key("uplinks.bypass_vpn", [](Config& c) { return &c.uplinks.bypass_vpn; }),
+      boolean_key("relay.enable", [](Config& c) { return &c.relay.enable; }),
+      Key{"relay.rate", KeyType::kString, toml_string(format_rate(Config::Relay().rate)),
+          [](Config& c, const Value& v) { return assign_relay_rate(c.relay.rate, v); }},
+      choice_key<GossipPreset>("gossip.preset", [](Config& c) { return &c.gossip.preset; },
+                               {{"lan", GossipPreset::kLan},
+                                {"wan", GossipPreset::kWan},
+                                {"local", GossipPreset::kLocal}}),
+      Key{"hub.public", KeyType::kStringOrList, "", set_hub_public},
+      Key{"hub.probe_port", KeyType::kInteger, "", set_probe_port},
+      Key{"hub.tcp", KeyType::kListen, "", set_hub_tcp},
+      Key{"hub.tcp_front", KeyType::kString, "", set_hub_tcp_front},
+      duration_key(
+          "hub.election_timeout", [](Config& c) { return &c.hub->election_timeout; }, 100ms, 5s),
+      Key{"hub.etcd", KeyType::kStringList, "", set_etcd_urls},
+      duration_key(
+          "hub.etcd_ttl", [](Config& c) { return &c.hub->etcd.ttl; }, 2s, 60s),
+      Key{"hub.etcd_ca_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::ca_file>},
+      Key{"hub.etcd_cert_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::cert_file>},
+      Key{"hub.etcd_key_file", KeyType::kString, "", set_etcd_text<&Config::Etcd::key_file>},
+      Key{"hub.etcd_user", KeyType::kString, "", set_etcd_text<&Config::Etcd::user>},
+      Key{"hub.etcd_password_file", KeyType::kString, "",
+          set_etcd_text<&Config::Etcd::password_file>},
+      Key{"hub.relay_rate", KeyType::kString, toml_string(format_rate(Config::Hub().relay_rate)),
+          set_relay_rate},
+      Key{"control.read_group", KeyType::kString, "",
+          set_control_group<&Config::Control::read_group>},
+      Key{"control.app_group", KeyType::kString, "",
+          set_control_group<&Config::Control::app_group>},
+      Key{"control.admin_group", KeyType::kString, "",
+          set_control_group<&Config::Control::admin_group>},
+      Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
+      boolean_key("http.public", [](Config& c) { return &c.http.is_public; }),
+      boolean_key("http.public_metrics", [](Config& c) { return &c.http.has_public_metrics; }),
+      Key{"http.names", KeyType::kStringList, "[]", set_http_names},
+      choice_key<LogLevel>("log.level", [](Config& c) { return &c.log.level; },
+                           {{"trace", LogLevel::kTrace},
+                            {"debug", LogLevel::kDebug},
+                            {"info", LogLevel::kInfo},
+                            {"warn", LogLevel::kWarn},
+                            {"error", LogLevel::kError}}),
+      choice_key<LogFormat>("log.format", [](Config& c) { return &c.log.format; },
+                            {{"auto", LogFormat::kAuto},
+                             {"journald", LogFormat::kJournald},
+                             {"text", LogFormat::kText},
+                             {"json", LogFormat::kJson}}),
+  };
+  return kKeys;
+}
+
+std::span<const Key> wireguard_peer_keys() {
+  static const std::array kKeys = {
+      Key{"wireguard.peer.name", KeyType::kString, "", set_peer_name},
+      Key{"wireguard.peer.public_key", KeyType::kString, "", set_peer_key},
+      Key{"wireguard.peer.endpoint", KeyType::kString, "", set_peer_endpoint},
+      Key{"wireguard.peer.allowed_ips", KeyType::kStringList, "", set_peer_allowed},
+      Key{"wireguard.peer.psk_file", KeyType::kString, "", set_peer_psk},
+      integer_key(
+          "wireguard.peer.keepalive",
+          [](Config& c) { return &c.wireguard_peers.back().keepalive_seconds; }, 0, 65'535),
+      Key{"wireguard.peer.tags", KeyType::kStringList, "", set_peer_tags},
+  };
+  return kKeys;
+}
+
+std::span<const std::string_view> key_paths() {
+  static const auto kPaths = [] {
+    std::vector<std::string_view> out;
+    for (const Key& key : keys()) out.push_back(key.path);
+    return out;
+  }();
+  return kPaths;
+}
 
 std::span<const std::string_view> section_names() {
   static const auto kSections = [] {
     std::vector<std::string_view> out;
-    for (const std::string_view path : kKeyPaths) {
+    for (const std::string_view path : key_paths()) {
       const std::string_view section = path.substr(0, path.find('.'));
       if (std::ranges::find(out, section) == out.end()) out.push_back(section);
     }
@@ -457,8 +446,8 @@ std::span<const std::string_view> section_names() {
 }
 
 const Key* find_key(std::string_view path) {
-  const auto found = std::ranges::find(kKeys, path, &Key::path);
-  return found == kKeys.end() ? nullptr : &*found;
+  const auto found = std::ranges::find(keys(), path, &Key::path);
+  return found == keys().end() ? nullptr : &*found;
 }
 
 bool is_secret(std::string_view path) {

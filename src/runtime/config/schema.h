@@ -1,6 +1,7 @@
 // The schema of ginnel.toml: each key's type, default and setter. Shared by the `config` commands
 // and the daemon.
 #pragma once
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -24,9 +25,9 @@ enum class KeyType : std::uint8_t {
 struct Key {
   std::string_view path;  // "network.cidr"
   KeyType key_type;
-  std::string_view default_value;  // as TOML; empty if none
+  std::string default_value;  // as TOML, for display; empty if none
   // Sets the field from a value of the right type, or returns an error message.
-  std::optional<std::string> (*assign)(Config&, const Value&);
+  std::function<std::optional<std::string>(Config&, const Value&)> assign;
 };
 std::span<const Key> keys();
 const Key* find_key(std::string_view path);

@@ -186,6 +186,14 @@ std::optional<std::uint64_t> parse_rate(std::string_view text) {
   return is_rate && number <= 1'000'000 ? std::optional(number * unit->bits) : std::nullopt;
 }
 
+std::string format_rate(std::uint64_t bits_per_second) {
+  if (bits_per_second == 0) return "unlimited";
+  if (bits_per_second % 1'000'000 != 0) return std::to_string(bits_per_second / 1000) + "kbit";
+  return std::to_string(bits_per_second / 1'000'000) + "mbit";
+}
+
+std::string format_percent(double ratio) { return std::to_string(std::lround(ratio * 100)) + "%"; }
+
 std::optional<double> parse_percent(std::string_view text) {
   unsigned number = 0;
   const char* const end = text.data() + text.size();

@@ -36,7 +36,10 @@ std::optional<Endpoint> parse_listen(std::string_view text);
 
 // Parses a tc-style rate such as "200mbit" into bits per second; "unlimited" is 0.
 std::optional<std::uint64_t> parse_rate(std::string_view text);
+// The inverse of parse_rate, for a multiple of 1 kbit/s.
+std::string format_rate(std::uint64_t bits_per_second);
 // Parses an integer percentage, "0%" to "100%", into a ratio.
 std::optional<double> parse_percent(std::string_view text);
+std::string format_percent(double ratio);
 
 }  // namespace ginnel::config
