@@ -79,7 +79,8 @@ bool Administration::is_supported(const records::Membership& membership,
   return std::ranges::any_of(
       registry_.leases_of(membership), [&](const records::Membership& lease) {
         const records::Provenance other = lease.provenance();
-        return other.is_direct || (!other.sponsor && hubs.contains(other.issuer));
+        return other.is_direct ||
+               (other.basis() == records::Basis::kIssuer && hubs.contains(other.issuer));
       });
 }
 

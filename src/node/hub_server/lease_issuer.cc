@@ -330,14 +330,14 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
 
 // --- Renewal
 
-// A stolen hub can name any sponsor, and an honest one that renews has seen nothing itself, so only
-// a hub that vouches will do. Returns nullopt if there is none.
+// The hub that a renewal of `base` can rely on, which must have signed a lease without a sponsor.
+// The sponsor that `base` names will not do, because a stolen hub can name any. Nor will a hub that
+// has only renewed, or the thief's node would be free of the stolen hub after two renewals.
 std::optional<Id> LeaseIssuer::sponsor_for(const Membership& base) const {
   const records::Provenance from = base.provenance();
-  if (!from.sponsor) return from.issuer;
-  if (const std::set<Id> hubs = registry_.vouchers_of(base); !hubs.empty()) return *hubs.begin();
-  // A peer is never in good standing as a hub, so the lease then depends on the confirmation alone.
-  return authority_.confirmation_of(from.enrollment) ? std::optional(from.id) : std::nullopt;
+  if (from.basis() == records::Basis::kIssuer) return from.issuer;
+  const std::set<Id> hubs = registry_.vouchers_of(base);
+  return hubs.empty() ? std::nullopt : std::optional<Id>(*hubs.begin());
 }
 
 // Whether a lease is so recent that signing another would gain nothing.
@@ -365,8 +365,9 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
   } else {
     lease.sponsor = sponsor_for(base);
     if (!lease.sponsor) {
+      records::rest_on_confirmation(lease, base.id());
+      if (authority_.confirmation_of(base.provenance().enrollment)) return sign(now, lease);
       // This lease grants nothing, but it shows the admins that the node is not absent.
-      lease.sponsor = base.id();
       if (!own || own->not_after() <= wall(now)) sign(now, lease);
       return base;
     }

@@ -211,17 +211,24 @@ Verdict Authority::check_chain(const Provenance& provenance) const {
   return is_offboarded(tenure_of(provenance).owner) ? Verdict::kOffboarded : Verdict::kValid;
 }
 
-// A revoked hub's lease counts if it predates a confirmation, so that revoking a hub interrupts no
-// session. Backdating a lease gains the thief nothing, because it then expires as early.
 bool Authority::is_vouched_for(const Provenance& provenance) const {
   if (provenance.is_direct) return true;
   // A hub may sign its own lease, so the signer proves nothing. permits() checks the contents.
   if (provenance.id.is_hub()) return hub_enrollments_.contains(provenance.enrollment);
   const RecordPtr confirmation = confirmation_of(provenance.enrollment);
-  if (is_hub(provenance.issuer))
-    return confirmation || is_hub(provenance.sponsor.value_or(provenance.issuer));
-  return confirmation && is_or_was_hub(provenance.issuer) &&
-         to_wall(provenance.issued) <= to_wall(confirmation->time) + kClockGrace;
+  if (!is_hub(provenance.issuer)) {
+    // A revoked hub's lease counts if it predates a confirmation, so that revoking a hub interrupts
+    // no session. Backdating a lease gains the thief nothing, because it then expires as early.
+    return confirmation && is_or_was_hub(provenance.issuer) &&
+           to_wall(provenance.issued) <= to_wall(confirmation->time) + kClockGrace;
+  }
+  if (confirmation) return true;
+  switch (provenance.basis()) {
+    case Basis::kIssuer: return true;
+    case Basis::kSponsor: return is_hub(*provenance.sponsor);
+    case Basis::kConfirmation: break;
+  }
+  return false;
 }
 
 Verdict Authority::check(const Provenance& provenance) const {

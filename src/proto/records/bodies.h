@@ -294,7 +294,7 @@ struct Lease {
   // Until then, the name and address yield to an earlier enrollment at another hub.
   std::uint64_t contestable_until = 0;
   // Set if the signer did not see the enrollment within the invitation's uses and lifetime, and
-  // relies on this hub instead.
+  // relies on another hub or on an admin instead. See Basis in certificate.h.
   std::optional<Id> sponsor{};
   static auto fields(auto& x) {
     return std::tie(x.enrollment, x.ipv4, x.has_suffix, x.enrolled_at, x.expiry,

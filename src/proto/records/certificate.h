@@ -8,6 +8,17 @@ namespace ginnel::records {
 // Tolerance for a hub whose clock is ahead.
 inline constexpr std::chrono::seconds kClockGrace{300};
 
+// On whose word a peer's lease says that the enrollment was within the token's uses and lifetime.
+enum class Basis : std::uint8_t {
+  kIssuer,        // the hub that signed the lease saw that itself, and so *vouches* for the node
+  kSponsor,       // another hub did, and the lease is valid only while both are in good standing
+  kConfirmation,  // no hub did, so the lease grants nothing unless an admin confirms the enrollment
+};
+
+// Gives a lease to `holder` the basis kConfirmation. The format has no field for that, so it is
+// encoded as the holder's own Id in place of a sponsor. Only Provenance::basis() decodes it.
+inline void rest_on_confirmation(Lease& lease, const Id& holder) { lease.sponsor = holder; }
+
 // Everything that a membership depends on. Authority::check() decides whether it still stands.
 struct Provenance {
   Id id;
@@ -17,11 +28,16 @@ struct Provenance {
   bool is_direct = false;      // see Invitation::key
   bool is_name_bound = false;  // the invitation specifies the enrolled name
   Id issuer;                   // of the lease
-  std::optional<Id> sponsor;
+  std::optional<Id> sponsor;   // a hub only if basis() is kSponsor
   std::uint64_t issued = 0;
   Tenure tenure{};  // as invited; see Authority::tenure_of()
   std::uint64_t invitation_version = 0;
   std::vector<Id> predecessors{};
+
+  Basis basis() const {
+    if (!sponsor) return Basis::kIssuer;
+    return *sponsor == id ? Basis::kConfirmation : Basis::kSponsor;
+  }
   static auto fields(auto& x) {
     return std::tie(x.id, x.admin, x.invitation, x.enrollment, x.is_direct, x.is_name_bound,
                     x.issuer, x.sponsor, x.issued, x.tenure, x.invitation_version, x.predecessors);

@@ -65,7 +65,7 @@ std::set<Id> Registry::vouchers_of(const Membership& membership) const {
   std::set<Id> out;
   for (const Membership& other : leases_of(membership)) {
     const Provenance from = other.provenance();
-    if (!from.sponsor && from.issuer != from.id && authority_.is_hub(from.issuer))
+    if (from.basis() == Basis::kIssuer && from.issuer != from.id && authority_.is_hub(from.issuer))
       out.insert(from.issuer);
   }
   return out;
