@@ -330,6 +330,99 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
 
 // --- Renewal
 
+void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
+  if (!is_enabled() || presented.id().is_hub()) return;  // hubs renew their own leases
+  records_.merge(presented.list());
+  const auto base = choose_base(now, presented);
+  if (!base) return;
+  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(*base)))
+    return resolve_conflict(now, session, *base, conflict->holder);
+  if (const auto renewed = extend(now, *base))
+    records_.send_frame(session, wire::FrameType::kLease, renewed->list());
+}
+
+// The lease whose name and address a renewal copies, or nullopt if the node may not renew.
+std::optional<Membership> LeaseIssuer::choose_base(Instant now, const Membership& presented) const {
+  const std::vector<Membership> leases = usable_leases(presented);
+  if (std::ranges::none_of(leases,
+                           [&](const Membership& lease) { return is_renewable(now, lease); }))
+    return std::nullopt;
+  // Hubs can disagree after a conflict, and the node accepts no change without evidence.
+  for (const Membership& lease : leases) {
+    if (assigns_the_same(lease, presented)) return lease;
+  }
+  return leases.front();
+}
+
+// The leases for the same enrollment that a new one may be based on, the presented one first. That
+// one may be void, as after its hub was revoked, while another hub's lease is still valid.
+std::vector<Membership> LeaseIssuer::usable_leases(const Membership& presented) const {
+  std::vector<Membership> out = registry_.leases_of(presented);
+  // Anyone can sign a lease, so the one that was presented counts only if it is valid.
+  if (authority_.check(presented.provenance()) == Verdict::kValid)
+    out.insert(out.begin(), presented);
+  // A confirmation does not validate what a revoked hub has signed after it. If the node has no
+  // other lease, it must still get a new one, since an admin has accepted it.
+  const bool is_confirmed =
+      authority_.confirmation_of(presented.provenance().enrollment) != nullptr;
+  const Verdict worst = is_confirmed ? Verdict::kUnconfirmed : Verdict::kValid;
+  std::erase_if(
+      out, [&](const Membership& lease) { return authority_.check(lease.provenance()) > worst; });
+  return out;
+}
+
+// A node whose lease has expired, such as a laptop that was lost for months, needs an admin.
+bool LeaseIssuer::is_renewable(Instant now, const Membership& lease) const {
+  if (wall(now) < lease.not_after()) return true;
+  // The node holds an admin key, and there may be no other admin to readmit it.
+  if (authority_.admin_key_of(lease.id())) return true;
+  const records::RecordPtr readmission = authority_.confirmation_of(lease.provenance().enrollment);
+  return readmission && wall(now) < records::to_wall(readmission->time) + lease.lifetime();
+}
+
+// Returns the best lease that the node can have, which is `base` if this hub has no better one, or
+// nullopt if signing fails. Renewing never makes this hub vouch for a node, or a stolen hub could
+// pass its nodes on to honest ones.
+std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
+  const auto own = own_lease(base);
+  records::Lease lease = base.grant();
+  lease.expiry = records::to_seconds(wall(now) + base.lifetime());
+  if (own) {
+    // These two decide conflicts, and another hub could have changed them in `base`.
+    lease.enrolled_at = own->grant().enrolled_at;
+    lease.contestable_until = own->grant().contestable_until;
+  }
+
+  switch (classify_renewal(now, base, own)) {
+    case Renewal::kDeclined: return base;
+    case Renewal::kTooSoon: return own;
+    case Renewal::kContinued: lease.sponsor = own->grant().sponsor; break;
+    case Renewal::kSponsored: lease.sponsor = sponsor_for(base); break;
+    case Renewal::kConfirmed: records::rest_on_confirmation(lease, base.id()); break;
+    case Renewal::kUnbacked:
+      // This lease grants nothing, so the node keeps `base`. It only shows the admins that the node
+      // is running, or a stolen hub could get it retired by naming a false sponsor.
+      records::rest_on_confirmation(lease, base.id());
+      if (!own || own->not_after() <= wall(now)) sign(now, lease);
+      return base;
+  }
+  return sign(now, lease);
+}
+
+LeaseIssuer::Renewal LeaseIssuer::classify_renewal(Instant now, const Membership& base,
+                                                   const std::optional<Membership>& own) const {
+  // Any lease from this hub would keep another hub in good standing, whatever its sponsor.
+  if (!own && base.id().is_hub()) return Renewal::kDeclined;
+  if (!own && !has_quota_for(base.invitation->hash)) return Renewal::kDeclined;
+  if (own && authority_.check(own->provenance()) == Verdict::kValid) {
+    const bool is_repetition = assigns_the_same(*own, base) && is_fresh(now, *own);
+    return is_repetition ? Renewal::kTooSoon : Renewal::kContinued;
+  }
+  if (sponsor_for(base)) return Renewal::kSponsored;
+  if (authority_.confirmation_of(base.provenance().enrollment)) return Renewal::kConfirmed;
+  return Renewal::kUnbacked;
+}
+
 // The hub that a renewal of `base` can rely on, which must have signed a lease without a sponsor.
 // The sponsor that `base` names will not do, because a stolen hub can name any. Nor will a hub that
 // has only renewed, or the thief's node would be free of the stolen hub after two renewals.
@@ -346,33 +439,25 @@ bool LeaseIssuer::is_fresh(Instant now, const Membership& lease) const {
   return wall(now) + lease.lifetime() < records::to_wall(lease.grant().expiry) + kLeaseReuse;
 }
 
-// Renewing does not vouch for a node, or a stolen hub could pass its nodes on to honest ones.
-std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& base) {
-  records::Lease lease = base.grant();
-  lease.expiry = records::to_seconds(wall(now) + base.lifetime());
+void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
+  if (!is_enabled()) return;
+  records_.merge(presented.list());
+  const auto own = own_lease(presented);
+  // The node has accepted another name or address, as after a conflict that another hub resolved.
+  const bool has_moved = own && !assigns_the_same(*own, presented);
+  if (has_moved || needs_sign_of_life(now, presented, own)) extend(now, presented);
+}
 
-  const auto own = own_lease(base);
-  if (own) {
-    // What this hub has seen for itself prevails over the other's word.
-    lease.enrolled_at = own->grant().enrolled_at;
-    lease.contestable_until = own->grant().contestable_until;
-  } else if (base.id().is_hub() || !has_quota_for(base.invitation->hash)) {
-    return base;  // a lease to a hub would keep it in good standing, whatever its sponsor
-  }
-  if (own && authority_.check(own->provenance()) == Verdict::kValid) {
-    if (assigns_the_same(*own, base) && is_fresh(now, *own)) return own;
-    lease.sponsor = own->grant().sponsor;
-  } else {
-    lease.sponsor = sponsor_for(base);
-    if (!lease.sponsor) {
-      records::rest_on_confirmation(lease, base.id());
-      if (authority_.confirmation_of(base.provenance().enrollment)) return sign(now, lease);
-      // This lease grants nothing, but it shows the admins that the node is not absent.
-      if (!own || own->not_after() <= wall(now)) sign(now, lease);
-      return base;
-    }
-  }
-  return sign(now, lease);
+// Admins retire a node that has had no lease for a year. A node can renew at one hub all that time,
+// and a thief on that hub could replace its leases with expired ones. Each hub that sees the node
+// therefore keeps a lease of its own.
+bool LeaseIssuer::needs_sign_of_life(Instant now, const Membership& presented,
+                                     const std::optional<Membership>& own) const {
+  if (!is_established_) return false;  // the hub may not have all leases yet
+  if (presented.id().is_hub() || presented.terms().is_ephemeral) return false;
+  if (own) return own->not_after() <= wall(now);
+  // A hub vouches only if it has no lease yet, so it waits until the first one must have expired.
+  return records::to_wall(presented.terms().expiry) + presented.lifetime() <= wall(now);
 }
 
 bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& presented) {
@@ -380,61 +465,14 @@ bool LeaseIssuer::offer_name(Instant now, Session& session, const Membership& pr
   if (!offer || !presented.grant().has_suffix) return false;
   if (check_name(now, presented.grant().enrollment.name, presented.id(), presented.terms()))
     return false;
-  records::Lease lease = offer->grant();
-  if (std::exchange(lease.has_suffix, false)) offer = sign(now, lease);
+  // LEASE is unreliable, so the caller repeats the offer. Only the first call has to sign.
+  if (offer->grant().has_suffix) {
+    records::Lease lease = offer->grant();
+    lease.has_suffix = false;
+    offer = sign(now, lease);
+  }
   if (offer) records_.send_frame(session, wire::FrameType::kLease, offer->list());
   return offer.has_value();
-}
-
-// The leases for the same enrollment that a new one may be based on, the presented one first.
-std::vector<Membership> LeaseIssuer::usable_leases(const Membership& presented) const {
-  std::vector<Membership> out = registry_.leases_of(presented);
-  // Anyone can sign a lease, so the one that was presented counts only if it is valid.
-  if (authority_.check(presented.provenance()) == Verdict::kValid)
-    out.insert(out.begin(), presented);
-  const bool is_confirmed =
-      authority_.confirmation_of(presented.provenance().enrollment) != nullptr;
-  const Verdict worst = is_confirmed ? Verdict::kUnconfirmed : Verdict::kValid;
-  std::erase_if(
-      out, [&](const Membership& lease) { return authority_.check(lease.provenance()) > worst; });
-  return out;
-}
-
-bool LeaseIssuer::is_renewable(Instant now, const Membership& lease) const {
-  if (wall(now) < lease.not_after()) return true;
-  // There may be no other admin to readmit it.
-  if (authority_.admin_key_of(lease.id())) return true;
-  const records::RecordPtr readmission = authority_.confirmation_of(lease.provenance().enrollment);
-  return readmission && wall(now) < records::to_wall(readmission->time) + lease.lifetime();
-}
-
-void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
-  if (!is_enabled() || presented.id().is_hub()) return;
-  records_.merge(presented.list());
-  const std::vector<Membership> leases = usable_leases(presented);
-  if (std::ranges::none_of(leases,
-                           [&](const Membership& lease) { return is_renewable(now, lease); }))
-    return;
-
-  const auto same = std::ranges::find_if(
-      leases, [&](const Membership& lease) { return assigns_the_same(lease, presented); });
-  const Membership& base = same == leases.end() ? leases.front() : *same;
-  if (const auto conflict = trust_.pins().find_conflict(trust_.describe(base)))
-    return resolve_conflict(now, session, base, conflict->holder);
-  if (const auto renewed = extend(now, base))
-    records_.send_frame(session, wire::FrameType::kLease, renewed->list());
-}
-
-void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
-  if (!is_enabled()) return;
-  records_.merge(presented.list());
-  const auto own = own_lease(presented);
-  if (own && !assigns_the_same(*own, presented)) return void(extend(now, presented));
-  // Admins retire a node that has no lease, and a stolen hub could withdraw all that it has signed.
-  if (!is_established_ || presented.id().is_hub() || presented.terms().is_ephemeral) return;
-  const Wall token_end = records::to_wall(presented.terms().expiry);
-  if ((own ? own->not_after() : token_end + presented.lifetime()) <= wall(now))
-    extend(now, presented);
 }
 
 // --- Other hubs' leases

@@ -65,6 +65,15 @@ class LeaseIssuer : Component {
     kReplacement,
     kNewNode,
   };
+  // What this hub can do for a node whose lease is to be extended. See records::Basis.
+  enum class Renewal : std::uint8_t {
+    kDeclined,   // this hub has never leased to the node, and must not or cannot begin
+    kTooSoon,    // its own lease is valid, and was signed within the last hour
+    kContinued,  // its own lease is valid, and the next one has the same basis
+    kSponsored,  // it has no valid lease, but another hub has vouched for the node
+    kConfirmed,  // no hub vouches, but an admin has confirmed the enrollment
+    kUnbacked,   // nobody answers for the node
+  };
   using Admission = Result<records::Membership, Rejection>;
 
   std::optional<records::Membership> own_lease(const records::Membership& membership) const;
@@ -98,11 +107,17 @@ class LeaseIssuer : Component {
   std::optional<Address> allocate_address(Instant now, const Id& id) const;
 
   // --- Renewal
-  std::optional<Id> sponsor_for(const records::Membership& base) const;
+  std::optional<records::Membership> choose_base(Instant now,
+                                                 const records::Membership& presented) const;
   std::vector<records::Membership> usable_leases(const records::Membership& presented) const;
   bool is_renewable(Instant now, const records::Membership& lease) const;
-  bool is_fresh(Instant now, const records::Membership& lease) const;
   std::optional<records::Membership> extend(Instant now, const records::Membership& base);
+  Renewal classify_renewal(Instant now, const records::Membership& base,
+                           const std::optional<records::Membership>& own) const;
+  std::optional<Id> sponsor_for(const records::Membership& base) const;
+  bool is_fresh(Instant now, const records::Membership& lease) const;
+  bool needs_sign_of_life(Instant now, const records::Membership& presented,
+                          const std::optional<records::Membership>& own) const;
 
   // --- Other hubs' leases
   bool saw_in_time(Instant now, const records::Member& member) const;
