@@ -30,6 +30,13 @@ bool suits_known_identity(const records::Invitation& terms, const records::Membe
   return terms.predecessors.empty() && terms.is_ephemeral == known.membership.terms().is_ephemeral;
 }
 
+// The lower rank wins a conflict: a hub, then an address and then a name that the invitation fixes,
+// and then the earlier enrollment. The Id breaks ties, so that all hubs pick the same winner.
+auto conflict_rank(const Membership& x) {
+  return std::tuple(!x.id().is_hub(), !x.terms().ipv4, x.terms().name.empty(),
+                    x.grant().enrolled_at, x.id());
+}
+
 }  // namespace
 
 std::optional<Membership> LeaseIssuer::own_lease(const Membership& membership) const {
@@ -499,10 +506,12 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
   return !membership.terms().name.empty() || !registry_.is_retired(member.name, member.id);
 }
 
-// Returns true if another node had to yield.
+// Pins a member that another hub has leased to, and vouches for it if this hub can. Returns true if
+// another node had to yield.
 bool LeaseIssuer::review(Instant now, const records::Member& member) {
   if (member.id == self_.id || member.verdict > Verdict::kUnconfirmed) return false;
   const Membership& membership = member.membership;
+  // A stolen hub may have leased itself another node's name or address.
   if (member.id.is_hub() && !authority_.permits(membership.provenance(), membership.claim()))
     return false;
   const bool should_vouch = !own_lease(membership) && saw_in_time(now, member);
@@ -510,23 +519,15 @@ bool LeaseIssuer::review(Instant now, const records::Member& member) {
   const bool should_pin = member.verdict == Verdict::kValid && !membership.terms().is_ephemeral;
   if (!should_vouch && !should_pin) return false;
 
-  bool has_displaced = false;
-  if (!trust_.pins().contains(member.id)) {
-    const PeerRecord claim = trust_.describe(membership);
-    reclaimer_->reclaim_for(now, claim);
-    while (const auto conflict = trust_.pins().find_conflict(claim)) {
-      const auto holder = registry_.find(conflict->holder);
-      if (!holder || member.verdict != Verdict::kValid) return has_displaced;
-      if (!yields_to(now, holder->membership, membership)) return has_displaced;
-      if (!reassign(now, holder->membership, claim)) return has_displaced;
-      has_displaced = true;
-    }
-    if (!pin(now, membership)) return has_displaced;
-  }
-  if (should_vouch) vouch(now, membership);
-  return has_displaced;
+  const Contest outcome =
+      trust_.pins().contains(member.id) ? Contest{.is_pinned = true} : contest(now, member);
+  // This hub must not sign for a name or address that it knows to be another node's.
+  if (should_vouch && outcome.is_pinned) vouch(now, membership);
+  return outcome.has_displaced;
 }
 
+// Signs a lease without a sponsor. Its periods are those of the other hub's lease, but no longer
+// than this hub would have granted, since the other hub may be stolen.
 void LeaseIssuer::vouch(Instant now, const Membership& membership) {
   records::Lease lease = membership.grant();
   lease.sponsor.reset();
@@ -590,61 +591,113 @@ void LeaseIssuer::establish(Instant now) {
 }
 
 // --- Conflicts
+//
+// Hubs do not consult each other before they enroll a node, so two of them can give out the same
+// name or address. Each then learns of the other's lease, and:
+//
+//   1. contest            decides whether the node that this hub has pinned must yield
+//   2. reassign           if so, signs another name or address for it, and moves its pin
+//   3. resolve_conflict   sends it that lease once its certificate is rejected, or it renews
 
-// A hub that has ever leased to the holder knew of it, so its rival claim is no accident, whatever
-// date it carries.
-bool LeaseIssuer::yields_to(Instant now, const Membership& holder, const Membership& rival) const {
-  if (holder.id().is_hub() || holder.lease->signer != self_.identity_key) return false;
-  if (records::to_wall(holder.grant().contestable_until) < wall(now)) return false;
-  const auto is_by_rival_hub = [&](const Membership& lease) {
-    return lease.lease->signer == rival.lease->signer;
-  };
-  const auto rank = [](const Membership& x) {
-    return std::tuple(!x.id().is_hub(), !x.terms().ipv4, x.terms().name.empty(),
-                      x.grant().enrolled_at, x.id());
-  };
-  return rank(rival) < rank(holder) &&
-         std::ranges::none_of(registry_.leases_of(holder), is_by_rival_hub);
+// Tries to pin the rival's name and addresses, which can have different holders.
+LeaseIssuer::Contest LeaseIssuer::contest(Instant now, const records::Member& rival) {
+  const PeerRecord claim = trust_.describe(rival.membership);
+  reclaimer_->reclaim_for(now, claim);  // from ephemeral nodes that are gone
+  Contest out;
+  while (const auto conflict = trust_.pins().find_conflict(claim)) {
+    const auto holder = registry_.find(conflict->holder);
+    if (!holder || !must_yield(now, holder->membership, rival)) return out;
+    if (!reassign(now, holder->membership, claim)) return out;
+    out.has_displaced = true;
+  }
+  out.is_pinned = pin(now, rival.membership);
+  return out;
 }
 
+// A stolen hub can backdate an enrollment so that it outranks any other. The rank therefore counts
+// only where the conflict could be an accident.
+bool LeaseIssuer::must_yield(Instant now, const Membership& holder,
+                             const records::Member& rival) const {
+  // A revoked hub can invent any number of unconfirmed nodes.
+  if (rival.verdict != Verdict::kValid) return false;
+  if (holder.id().is_hub()) return false;
+  // Only this hub's own lease says reliably when the holder enrolled.
+  if (holder.lease->signer != self_.identity_key) return false;
+  // By now, an honest hub's concurrent lease would have arrived.
+  if (records::to_wall(holder.grant().contestable_until) < wall(now)) return false;
+  // A hub that has ever leased to the holder knew of it, whatever date its rival claim carries.
+  for (const Membership& lease : registry_.leases_of(holder)) {
+    if (lease.lease->signer == rival.membership.lease->signer) return false;
+  }
+  return conflict_rank(rival.membership) < conflict_rank(holder);
+}
+
+// Returns the loser's new lease, or nullopt if the conflict has to remain.
 std::optional<Membership> LeaseIssuer::reassign(Instant now, const Membership& loser,
                                                 const PeerRecord& winner) {
-  records::Lease lease = loser.grant();
-  if (authority_.name_of(loser) == winner.name) {
-    if (lease.has_suffix || authority_.assigned_name(loser.id())) return std::nullopt;
-    lease.has_suffix = true;
-  }
-  if (lease.ipv4 == winner.ipv4() && !loser.terms().ipv4)
-    lease.ipv4 = allocate_address(now, loser.id()).value_or(lease.ipv4);
-  if (lease.ipv4 == winner.ipv4() || loser.ipv6() == winner.addresses.back()) return std::nullopt;
-  const auto next = sign(now, lease);
+  const auto lease = avoid_conflict(now, loser, winner);
+  if (!lease) return std::nullopt;
+  const auto next = sign(now, *lease);
   if (!next || !pin(now, *next)) return std::nullopt;
   out_.warn_rate_limited(now, next_conflict_warning_, std::string(code_name(Errc::kNameClash)),
                          winner.name + " has the name or address of " + loser.id().text() +
                              ", which is now " + next->enrolled_name() + " at " +
-                             lease.ipv4.text());
+                             lease->ipv4.text());
   return next;
 }
 
-// Sends the loser its new lease, together with the winner's as evidence.
-void LeaseIssuer::resolve_conflict(Instant now, Session& session, const Membership& presented,
+// The loser's lease without what the winner claims. Returns nullopt if a hub cannot change that.
+std::optional<records::Lease> LeaseIssuer::avoid_conflict(Instant now, const Membership& loser,
+                                                          const PeerRecord& winner) const {
+  // Two replacements of one node both inherit its IPv6 address, which no lease assigns.
+  if (loser.ipv6() == winner.addresses.back()) return std::nullopt;
+  records::Lease lease = loser.grant();
+  if (authority_.name_of(loser) == winner.name) {
+    // The suffix is a hub's only way to change a name, and does not apply to one from an admin.
+    if (lease.has_suffix || authority_.assigned_name(loser.id())) return std::nullopt;
+    lease.has_suffix = true;
+  }
+  if (lease.ipv4 == winner.ipv4()) {
+    if (loser.terms().ipv4) return std::nullopt;  // the invitation fixes it
+    const auto address = allocate_address(now, loser.id());
+    if (!address || address == winner.ipv4()) return std::nullopt;
+    lease.ipv4 = *address;
+  }
+  return lease;
+}
+
+// The loser still uses a name or address that is pinned to `holder`. Sends it a new lease, together
+// with the winner's as evidence. See CertificateManager::proves_conflict().
+void LeaseIssuer::resolve_conflict(Instant now, Session& session, const Membership& loser,
                                    const Id& holder) {
   const auto winner = registry_.find(holder);
-  auto offer = own_lease(presented);
-  if (!winner || !offer) return;
-  if (assigns_the_same(*offer, presented))
-    offer = presented.terms().is_ephemeral
-                ? reassign(now, *offer, trust_.describe(winner->membership))
-                : std::nullopt;
+  if (!winner) return;
+  const auto offer = lease_for_loser(now, loser, winner->membership);
   if (!offer) return;
-  Membership evidence = winner->membership;
-  for (const Membership& lease : registry_.leases_of(evidence)) {
-    if (lease.lease->signer != self_.identity_key && assigns_the_same(lease, evidence))
-      evidence = lease;
-  }
   std::vector<records::RecordPtr> list = offer->list();
-  std::ranges::copy(evidence.list(), std::back_inserter(list));
+  std::ranges::copy(evidence_for(winner->membership).list(), std::back_inserter(list));
   records_.send_frame(session, wire::FrameType::kLease, list);
+}
+
+std::optional<Membership> LeaseIssuer::lease_for_loser(Instant now, const Membership& loser,
+                                                       const Membership& winner) {
+  const auto own = own_lease(loser);
+  if (!own) return std::nullopt;
+  // contest() has moved the node, which has not heard of that yet.
+  if (!assigns_the_same(*own, loser)) return own;
+  // An ephemeral node was forgotten while it was offline, and its name has gone to a later one.
+  if (loser.terms().is_ephemeral) return reassign(now, *own, trust_.describe(winner));
+  // A permanent node that was not moved in time needs an admin.
+  return std::nullopt;
+}
+
+// A permanent node does not yield on the word of a single hub, so another hub's lease is preferred.
+Membership LeaseIssuer::evidence_for(const Membership& winner) const {
+  Membership out = winner;
+  for (const Membership& lease : registry_.leases_of(winner)) {
+    if (lease.lease->signer != self_.identity_key && assigns_the_same(lease, winner)) out = lease;
+  }
+  return out;
 }
 
 }  // namespace ginnel::node

@@ -74,6 +74,11 @@ class LeaseIssuer : Component {
     kConfirmed,  // no hub vouches, but an admin has confirmed the enrollment
     kUnbacked,   // nobody answers for the node
   };
+  // The outcome of trying to pin a node. A holder may have yielded even if that has failed.
+  struct Contest {
+    bool is_pinned = false;
+    bool has_displaced = false;
+  };
   using Admission = Result<records::Membership, Rejection>;
 
   std::optional<records::Membership> own_lease(const records::Membership& membership) const;
@@ -127,12 +132,18 @@ class LeaseIssuer : Component {
   void release_unsupported_pins(const std::vector<records::Member>& members);
 
   // --- Conflicts
-  bool yields_to(Instant now, const records::Membership& holder,
-                 const records::Membership& rival) const;
+  Contest contest(Instant now, const records::Member& rival);
+  bool must_yield(Instant now, const records::Membership& holder,
+                  const records::Member& rival) const;
   std::optional<records::Membership> reassign(Instant now, const records::Membership& loser,
                                               const PeerRecord& winner);
-  void resolve_conflict(Instant now, Session& session, const records::Membership& presented,
+  std::optional<records::Lease> avoid_conflict(Instant now, const records::Membership& loser,
+                                               const PeerRecord& winner) const;
+  void resolve_conflict(Instant now, Session& session, const records::Membership& loser,
                         const Id& holder);
+  std::optional<records::Membership> lease_for_loser(Instant now, const records::Membership& loser,
+                                                     const records::Membership& winner);
+  records::Membership evidence_for(const records::Membership& winner) const;
 
   Service<NameResolver> names_;
   Service<PinReclaimer> reclaimer_;
