@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/reader.h"
-#include "proto/wire/frame.h"
+#include "proto/wire/frame_traits.h"
 
 namespace ginnel::dataplane {
 namespace {
@@ -132,10 +132,10 @@ void Receiver::count_peer_drop(const Origin& origin, Drop reason) {
 // --- 4: dispatch
 
 bool is_probing(ConstBytes plaintext) {
-  using enum wire::FrameType;
-  return std::ranges::any_of(
-      std::array{kProbe, kProbeResponse, kMeasure, kMeasureAck, kTrial},
-      [&](wire::FrameType type) { return wire::is_single_frame(type, plaintext); });
+  wire::FrameReader frames(plaintext);
+  const auto first = frames.next();
+  if (!first || frames.next()) return false;
+  return wire::traits_of(first->type).source == wire::FrameTraits::Source::kUnderTest;
 }
 
 void Receiver::handle_decrypted(const RxContext& rx, const Origin& origin, Bytes plaintext,

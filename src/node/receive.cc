@@ -13,6 +13,7 @@
 #include "dataplane/receiver.h"
 #include "node/common/ping_ids.h"
 #include "node/node.h"
+#include "proto/wire/frame_traits.h"
 
 namespace ginnel::node {
 
@@ -24,18 +25,6 @@ using wire::FrameType;
 constexpr Nanoseconds kOutageThreshold = 1s;
 // A frame of this cost has signatures, which count toward the work of a turn.
 constexpr Nanoseconds kSignedFrameCostMin = 500us;
-
-// Matches frames that each elicit a separate reply to a possibly spoofed source.
-bool is_path_probe(FrameType type) {
-  return type == FrameType::kCheck || type == FrameType::kProbe || type == FrameType::kMeasure ||
-         type == FrameType::kTrial;
-}
-
-// Matches frames that need a packet of their own, because a packet full of them would cost the
-// receiver far more than the sender.
-bool requires_own_packet(FrameType type) {
-  return type == FrameType::kRepaired || is_path_probe(type);
-}
 
 // Returns true if the device rejected a message before any Diffie-Hellman operation.
 bool is_cheap_rejection(wireguard::Drop drop) {
@@ -312,7 +301,8 @@ void Node::handle_frames(Instant now, Session& session, const wireguard::Route& 
       continue;
     }
     const FrameType type = frame->type;
-    if (requires_own_packet(type) && !wire::is_single_frame(type, packet)) {
+    const bool may_share = wire::traits_of(type).packing == wire::FrameTraits::Packing::kShared;
+    if (!may_share && !wire::is_single_frame(type, packet)) {
       state_.out.count_drop(DropReason::kMalformed);
       continue;
     }
@@ -560,11 +550,12 @@ void Node::handle_fragment(Instant now, Session& session, const wireguard::Route
   auto reassembled = session.reassembler.add(now, *fragment);
   state_.out.count_drop(DropReason::kFragment, session.reassembler.lost() - lost_before);
   if (!reassembled) return;
-  // Fragments must not nest.
+  // Fragments must not nest, or carry a frame that has to arrive whole.
   if (wire::inner_kind(*reassembled) == wire::InnerKind::kFrames) {
     wire::FrameReader frames(*reassembled);
     while (const auto frame = frames.next()) {
-      if (frame->type == FrameType::kFragment || is_path_probe(frame->type))
+      const auto packing = wire::traits_of(frame->type).packing;
+      if (frame->type == FrameType::kFragment || packing == wire::FrameTraits::Packing::kAloneWhole)
         return state_.out.count_drop(DropReason::kMalformed);
     }
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/gossip/ring.h"
+#include "proto/wire/frame_traits.h"
 
 namespace ginnel::node {
 namespace {
@@ -369,32 +370,9 @@ void GossipCluster::classify_packet(Instant now, Session& session, const FrameKi
 }
 
 void FrameKinds::add(wire::FrameType type) {
-  using wire::FrameType;
-  switch (type) {
-    case FrameType::kHello: hello = true; return;
-    case FrameType::kGossip: gossip = true; return;
-    case FrameType::kPadding:
-    case FrameType::kNumbered:
-    case FrameType::kAck:
-    case FrameType::kRejected:
-    case FrameType::kGoodbye:
-    case FrameType::kRelayRate:
-    case FrameType::kRelayBind:
-    case FrameType::kRelayBound:
-    case FrameType::kMeasure:
-    case FrameType::kMeasureAck:
-    case FrameType::kPortSearch:
-    case FrameType::kTrial:
-    case FrameType::kLossReport:
-    case FrameType::kCallMeMaybe:
-    case FrameType::kProbe:
-    case FrameType::kProbeResponse:
-    case FrameType::kCheck:
-    case FrameType::kCheckAck:
-    case FrameType::kDialMe:
-    case FrameType::kFragment: return;  // classified after reassembly
-    default: user_traffic = true;
-  }
+  hello |= type == wire::FrameType::kHello;
+  gossip |= type == wire::FrameType::kGossip;
+  user_traffic |= wire::traits_of(type).use == wire::FrameTraits::Use::kAlways;
 }
 
 // A gossip-only session always sends a GOSSIP frame with its HELLO, so that the peer knows its

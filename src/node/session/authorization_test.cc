@@ -7,6 +7,7 @@
 #include "node/gossip/gossip_authenticator.h"
 #include "node/testing/network.h"
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/frame_traits.h"
 #include "proto/wire/join.h"
 #include "proto/wire/signing.h"
 
@@ -74,6 +75,11 @@ TEST(Authorization, MatchesSecurityDocument) {
     const std::string line = "| " + std::string(roles) + " | " + list + " |";
     EXPECT_NE(document.find(line), std::string::npos) << "SECURITY.md lacks:\n" << line;
   }
+}
+
+TEST(Authorization, EveryAcceptedFrameHasTraits) {
+  for (const auto& rule : frame_rules())
+    EXPECT_EQ(wire::traits_of(rule.type).type, rule.type) << rule.name;
 }
 
 TEST(Authorization, RejectsTypesWithoutRule) {

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "node/common/ping_ids.h"
+#include "proto/wire/frame_traits.h"
 
 namespace ginnel::node {
 namespace {
@@ -16,14 +17,10 @@ static_assert(kFramesMax <= path::inner_bytes(path::kMtuAssumedBytes, 80 + kRela
 // A packet with a single KCP frame may be larger if the path MTU is known.
 constexpr std::size_t kStreamFrameMax = path::inner_bytes(1500, 60);
 
-// If renewing a relay slot counted as traffic, two relays would keep each other in use forever.
-// A port search would likewise keep itself running, as would reports of lost hole punching probes.
 bool has_session_traffic(ConstBytes packet) {
   wire::FrameReader frames(packet);
   while (const auto frame = frames.next()) {
-    if (frame->type == wire::FrameType::kPortSearch) continue;
-    if (frame->type == wire::FrameType::kLossReport) continue;
-    if (frame->type != wire::FrameType::kAck && !wire::is_relay_control(frame->type)) return true;
+    if (wire::traits_of(frame->type).use != wire::FrameTraits::Use::kNever) return true;
   }
   return false;
 }

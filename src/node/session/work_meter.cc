@@ -1,5 +1,7 @@
 #include "node/session/work_meter.h"
 
+#include "proto/wire/frame_traits.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -62,41 +64,21 @@ WorkBudget::SessionNumber account_of(const Session& session) {
 // --- Frames
 
 Nanoseconds WorkMeter::cost_of(const wire::Frame& frame, std::size_t position) {
-  using enum wire::FrameType;
+  using wire::FrameType;
+  using Cost = wire::FrameTraits::Cost;
   const std::size_t bytes = frame.body.size();
-  switch (frame.type) {
-    // These carry application data, or contents that are charged by themselves.
-    case kKcp:
-    case kKcpWindow:
-    case kDatagram:
-    case kRepaired:
-    case kNumbered:
-    case kAck:
-    case kGossip: return 0ns;
-    // Dropping one of these would look like the failure of a node or a path.
-    case kHeartbeat:
-    case kHeartbeatAck:
-    case kElection:
-    case kFragment:
-    case kPing:
-    case kPong:
-    case kProbe:
-    case kProbeResponse:
-    case kCheck:
-    case kCheckAck:
-    case kMeasure:
-    case kMeasureAck:
-    case kTrial: return position < kFreeFramesPerPacket ? 0ns : work_cost::kMessage;
-    // A joiner sends a HELLO without a certificate, which must not use up what its JOIN needs.
-    case kHello: return position == 0 && is_bare_hello(frame.body) ? 0ns : signed_body_cost(bytes);
-    case kJoin:
-    case kProof:
-    case kLease: return signed_body_cost(bytes);
-    case kRegister: return 1ms + plain_body_cost(bytes);
-    // A peer relay passes a response on to the hub, where it must not be the one that runs out.
-    case kRelayBind: return 10 * plain_body_cost(bytes);
-    default: return plain_body_cost(bytes);
+  // A joiner sends a HELLO without a certificate, which must not use up what its JOIN needs.
+  if (frame.type == FrameType::kHello && position == 0 && is_bare_hello(frame.body)) return 0ns;
+  if (frame.type == FrameType::kRegister) return 1ms + plain_body_cost(bytes);
+  // A peer relay passes a response on to the hub, where it must not be the one that runs out.
+  if (frame.type == FrameType::kRelayBind) return 10 * plain_body_cost(bytes);
+  switch (wire::traits_of(frame.type).cost) {
+    case Cost::kFree: return 0ns;
+    case Cost::kLiveness: return position < kFreeFramesPerPacket ? 0ns : work_cost::kMessage;
+    case Cost::kSignatures: return signed_body_cost(bytes);
+    case Cost::kParsing: break;
   }
+  return plain_body_cost(bytes);
 }
 
 // A member can put another node's session key in its certificate. That node's session then has the

@@ -1,5 +1,5 @@
 # Separate from the rest, so that the core `path` needs no cryptographic library.
-ginnel_module(framing SOURCES fields.cc frame.cc DEPS ginnel_base)
+ginnel_module(framing SOURCES fields.cc frame.cc frame_traits.cc DEPS ginnel_base)
 
 ginnel_module(wire
   SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fragment.cc headers.cc

@@ -157,10 +157,4 @@ struct RelayBound {
   friend bool operator==(const RelayBound&, const RelayBound&) = default;
 };
 
-// Matches the frames that maintain a relay slot, which are not application traffic.
-inline bool is_relay_control(FrameType type) {
-  return type == FrameType::kRelayRate || type == FrameType::kRelayBind ||
-         type == FrameType::kRelayBound;
-}
-
 }  // namespace ginnel::wire
