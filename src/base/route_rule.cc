@@ -15,6 +15,14 @@ bool covers(const Prefix& outer, const Prefix& inner) {
          outer.contains(inner.address);
 }
 
+std::optional<Prefix> longest_match(const std::vector<Prefix>& ranges, const Address& address) {
+  std::optional<Prefix> out;
+  for (const Prefix& range : ranges) {
+    if (covers(range, Prefix::host(address)) && (!out || range.length > out->length)) out = range;
+  }
+  return out;
+}
+
 bool is_routable(const Prefix& range) {
   if (is_exit(range)) return true;
   const Address& first = range.address;

@@ -23,6 +23,8 @@ bool covers(const Prefix& outer, const Prefix& inner);
 inline bool any_covers(const std::vector<Prefix>& outers, const Prefix& inner) {
   return std::ranges::any_of(outers, [&](const Prefix& outer) { return covers(outer, inner); });
 }
+// Returns the longest of `ranges` that contains `address`, if any does.
+std::optional<Prefix> longest_match(const std::vector<Prefix>& ranges, const Address& address);
 // Returns true for default routes and for unicast prefixes of length 8 or more. Shorter prefixes
 // are rejected, because a few of them could add up to a default route.
 bool is_routable(const Prefix& range);

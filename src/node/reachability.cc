@@ -164,12 +164,8 @@ bool RouteTracer::take_route(const RouteTable::Route* route) {
   return true;
 }
 
-// The longest that contains the host.
 std::optional<Prefix> RouteTracer::advertised_range(const Id& router, const Address& host) const {
-  std::vector<Prefix> ranges = routes_.advertised_by(router);
-  std::erase_if(ranges, [&](const Prefix& range) { return !covers(range, Prefix::host(host)); });
-  if (ranges.empty()) return std::nullopt;
-  return std::ranges::max(ranges, {}, &Prefix::length);
+  return longest_match(routes_.advertised_by(router), host);
 }
 
 // If the subnets of several routers contain the host, it is taken to be in the smallest.

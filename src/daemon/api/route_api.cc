@@ -221,14 +221,12 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
     out.route.advertised =
         route_row(daemon_, *best, planner ? planner->broken() : std::map<Prefix, Error>());
   // A router reaches its own subnets directly, whatever wider ranges others offer.
-  const auto& own = daemon_.config().routes.advertise;
-  int longest = best ? best->range.length : 0;
-  for (std::size_t i = 0; i < own.size() && !is_tunneled; ++i) {
-    const Prefix& range = own[i].range;
-    if (is_exit(range) || range.length < longest || !covers(range, Prefix::host(*address)))
-      continue;
-    longest = range.length;
-    out.route.advertised = route_rows({})[i];  // the own routes come first
+  std::vector<Prefix> own;
+  for (const AdvertisedRoute& route : daemon_.config().routes.advertise) own.push_back(route.range);
+  const std::optional<Prefix> subnet = is_tunneled ? std::nullopt : longest_match(own, *address);
+  if (subnet && !is_exit(*subnet) && (!best || subnet->length >= best->range.length)) {
+    // The rows of the own routes come first.
+    out.route.advertised = route_rows({})[std::ranges::find(own, *subnet) - own.begin()];
   }
   if (best && is_tunneled && is_in_use(node, *best)) out.router = best->router;
   out.route.address = address->text();
