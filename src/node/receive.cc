@@ -712,11 +712,7 @@ void Node::send_packet(Instant now, ConstBytes packet, const dataplane::IpPacket
     // If its exit node is missing or lacks IPv6, a client would wait for its timeout. But if this
     // node has just started and has yet to meet the router, a retransmission will get through.
     const ClientRoutes* const own = routes_.routes_of(client);
-    const auto has_destination = [&](const Prefix& range) {
-      return covers(range, Prefix::host(header.destination));
-    };
-    const bool is_final =
-        own && std::ranges::none_of(own->table().pending_subnets(), has_destination);
+    const bool is_final = own && !own->table().find_pending(header.destination);
     const ConstBytes error =
         is_final ? icmp_.unreachable(now, packet.first(header.size), header) : ConstBytes();
     if (!error.empty()) {

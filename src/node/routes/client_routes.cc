@@ -31,7 +31,8 @@ const RouteTable::Route* ClientRoutes::find(const RouteTable& gateway,
   if (any_covers(settings_.via_gateway, host)) return nullptr;
   // After a restart, a gateway can have its clients back before it knows an office's router. An
   // exit node must not get the office's packets meanwhile.
-  if (std::ranges::any_of(table_.pending_subnets(), is_subnet_of_host)) return &kMissingRouter;
+  const std::optional<Prefix> pending = table_.find_pending(remote);
+  if (pending && !is_exit(*pending)) return &kMissingRouter;
   if (!has_exit_rule()) return shared;
   // Like a node, the client gets no internet access rather than that of an exit node which the
   // policy has not chosen.

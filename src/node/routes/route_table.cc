@@ -125,6 +125,11 @@ std::set<Prefix> RouteTable::pending_subnets() const {
   return out;
 }
 
+std::optional<Prefix> RouteTable::find_pending(const Address& address) const {
+  const std::set<Prefix> all = pending_subnets();
+  return longest_match({all.begin(), all.end()}, address);
+}
+
 const RouteTable::Route* RouteTable::find(const Address& address) const {
   const Route* route = find_range(address);
   return route && !route->second.all.empty() ? route : nullptr;

@@ -63,7 +63,10 @@ class RouteTable {
   const Entries& entries() const { return entries_; }
   // The accepted entries that contain a public address, including those of exit nodes.
   const Entries& public_entries() const { return public_entries_; }
+  // The ranges that are expected from routers which this node does not know yet.
   std::set<Prefix> pending_subnets() const;
+  // Longest-prefix match among them. In a client's table, this may be an exit route.
+  std::optional<Prefix> find_pending(const Address& address) const;
   const std::map<Prefix, Routers>& ranges() const { return ranges_; }
   // The ranges with more than one router.
   const std::set<Prefix>& redundant_ranges() const { return redundant_; }
