@@ -36,6 +36,8 @@ HubDemand demand_of(Instant now, const Session& hub) {
 // --- The node's side
 
 void PathManager::review(Instant now, Session& session) {
+  // On the hub's side of a detour, the node's direct route is known only from the MEASURE frames
+  // that arrive on it. When those stop, it may be dead.
   if (!has_agent(session) && now - session.path.measured_at > kBypassedPathLifetime)
     session_control_->set_direct_route(now, session, std::nullopt);
   if (!session.is_to_hub()) return;
@@ -127,6 +129,7 @@ void PathManager::follow_frame(Instant now, Session& session, const wireguard::R
       break;
     case wire::FrameType::kHeartbeat: {
       const auto heartbeat = wire::parse<wire::Heartbeat>(frame.body);
+      // An older heartbeat that arrives late on a slow path must not move the session back there.
       if (!heartbeat || heartbeat->sequence < session.path.heartbeat_sequence) return;
       session.path.heartbeat_sequence = heartbeat->sequence;
       break;

@@ -79,7 +79,8 @@ void PathManager::publish_mtu(Session& session) {
   const std::pair mtu{static_cast<std::uint32_t>(mtu_to(session)), mtu_is_known(session)};
   const auto before = std::exchange(session.path.published, mtu);
   if (before != mtu) out_.forwarding_changed(session.handle);
-  // The controller has taken the loss of the oversized packets for congestion.
+  // If the MTU has dropped, the congestion controller has taken the loss of the oversized packets
+  // for congestion, and must start over.
   if (session.link() && mtu.first + PeerLink::kOverheadBytes < before.first)
     session.link()->path().reset_controller();
 }

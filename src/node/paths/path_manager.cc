@@ -43,6 +43,8 @@ path::PathAgent& PathManager::create_agent(Instant now, Session& session) {
   config.preference = config_.prefer;
   config.is_to_hub = session.is_to_hub();
   if (config.is_to_hub) config.keepalive = config.idle_after = 24h;  // heartbeats keep it open
+  // A hub has no agent for an ordinary node, so that node leads. Otherwise both ends have one, and
+  // the lower Id leads.
   config.is_leader = (session.is_to_hub() && !config_.hub) || self_.id < *session.id;
   config.punch = config_.punch;
   config.measurement_budget = &measurement_budget_;
@@ -202,7 +204,9 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
     return std::nullopt;
   }
   const auto transmit = session.path.agent->poll_transmit(now, plaintext);
-  // The peer does not measure the loss of a session's first packets.
+  // The peer infers loss from gaps in our packet counters, and a probe to an unvalidated address
+  // usually leaves one. Such probes are noted, except among the first packets of a session, whose
+  // loss the peer does not measure.
   const auto is_measured = [](const wireguard::KeyPair* pair) {
     return pair->messages_sent() >= kTunables.meter.packets_min;
   };
@@ -213,6 +217,9 @@ std::optional<Transmit> PathManager::poll(Instant now, Session& session, Bytes p
   // relay.
   const path::ProbedPath* active =
       transmit && session.id ? session.path.agent->active_path() : nullptr;
+  // The path is about to be declared dead, perhaps because our NAT mapping has changed. The hubs
+  // would then relay to the old mapping, so a packet to each of them updates it before the
+  // failover.
   if (active && active->monitor.unanswered() > 1 && active->monitor.deadline(400ms) <= now &&
       active->monitor.deadline() > now) {
     for (const path::Relay& relay : relays_to(*session.id))

@@ -1,5 +1,10 @@
 // Path selection, MTU discovery and RTT measurement for all sessions. This class feeds a session's
 // path::PathAgent with candidates and relays, and applies its choice as the route.
+//
+// While a session has an agent, the source address of a packet moves it only through that agent. A
+// session without one follows its peer (hub_paths.cc). Agents are offered no relay that would form
+// a loop, and all of them share one ProbeBudget and one MeasurementBudget. See
+// docs/design/paths.md.
 #pragma once
 #include "node/common/route.h"
 #include "node/common/snapshot.h"

@@ -67,6 +67,7 @@ bool PortSearchManager::should_open(Instant now, const Session& session) const {
     return false;
   const auto failure = session.path.agent->punch_failure();
   const bool is_mutual = failure == path::Reason::kSymmetricBoth;
+  // If both NATs are symmetric, either end could open, so the lower Id does.
   if (is_mutual ? *session.id < self_.id : failure != path::Reason::kSymmetricNat) return false;
   const Backoff backoff = backoff_of(*session.id);
   return now >= backoff.since + backoff.delay;

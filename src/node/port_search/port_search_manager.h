@@ -1,5 +1,10 @@
-// Runs port searches, one at a time, with peers that hole punching cannot reach because of a
-// symmetric NAT. A successful search leaves a punched socket, which is kept while the peer uses it.
+// Runs port searches with peers that hole punching cannot reach because of a symmetric NAT. A
+// successful search leaves a punched socket, which is kept while the peer uses it.
+//
+// A search looks like a port scan and fills NAT tables. This class therefore runs one at a time,
+// only while the session has traffic, and after a pause that grows with each search for the same
+// peer. As the opener, it also needs a hub's grant. A result only becomes a candidate, which the
+// path agent validates like any other.
 #pragma once
 #include <deque>
 #include <map>

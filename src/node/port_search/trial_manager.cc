@@ -195,6 +195,8 @@ bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame&
   if (is_charged && is_disturbed(now, session, histories_, sessions_)) return false;
   path::TrialPlan plan = frame.plan;
   plan.is_sender = !plan.is_sender;
+  // The peer finds our relayed path throttled, and asks us to try TCP on our own leg. That trial
+  // runs in the session with the relay, so none begins in this one.
   if (is_tcp_trial(plan) && is_invitation) {
     // The peer names the rate, so it must have exchanged at least a second of such traffic.
     const bool is_plausible =
@@ -412,6 +414,7 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
   Run& run = *history.run;
   run.is_finished = true;
   const path::TrialResult& result = run.trial.result();
+  // The fresh port did not get through, so the other end opens it next time.
   if (run.trial.plan().is_fresh_port && !result.is_answered)
     history.swaps_roles = !history.swaps_roles;
   if (run.is_requested_here && is_tcp_trial(run.trial.plan())) {

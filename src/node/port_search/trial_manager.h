@@ -1,5 +1,9 @@
 // Runs the trials of all sessions (see proto/path/trial.h). A path agent requests one when its path
 // is saturated. This class adds those of a fresh source port for a direct path that is down.
+//
+// Any member can ask for a trial, and filler is not congestion controlled. A session therefore has
+// one trial at a time, requests are rate limited, and a peer gets at most about twice as much
+// filler as it has been sent data. may_send_filler() explains the one exception.
 #pragma once
 #include <map>
 

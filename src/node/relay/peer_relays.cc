@@ -12,8 +12,10 @@ void PeerRelays::handle_bind(Instant now, Session& client, ConstBytes body) {
   client.for_gossip = false;
   paths_.handle_sent(now, now, client);  // maintains the direct path
   if (!client.is_direct()) return;
+  // The client wants to reach a hub, which does not know that and would not ask for a slot. The hub
+  // is offered one, but only if its queue is empty, so that clients cannot fill that queue.
   if (Session* hub = find(bind->peer); hub && hub->is_to_online_hub() && hub->is_direct()) {
-    if (hub->frames.empty()) grant_slot(now, *hub, bind->peer);  // clients must not fill the queue
+    if (hub->frames.empty()) grant_slot(now, *hub, bind->peer);
   }
   grant_slot(now, client, bind->peer);
 }
@@ -131,6 +133,7 @@ void PeerRelays::handle_bound(Instant now, Session& relay, ConstBytes body) {
   if (binding->peer_index.value() != bound->peer_index && !session->has_key_pair)
     idle_.record_use(now);
   binding->peer_index = relay::Index(bound->peer_index);
+  // An index of 0 means that the other end has no slot yet, so the request is repeated soon.
   if (bound->peer_index != 0) {
     binding->renew_at = now + kRenewInterval;
     binding->expires_at = now + kLifetime;

@@ -6,6 +6,9 @@
 //   4. RELAY_BOUND returns the slot, and the other node's index once that has a slot too.
 //   5. PathManager offers the relay to the session's path agent, as it does with hubs.
 //
+// A relay grants a slot only to a node that it reaches directly, so peer relays do not form chains.
+// Slots expire unless they are renewed, so an idle node costs a relay nothing.
+//
 // A hub does not know which of its nodes need a relay, so the relay sends it a slot unasked.
 #pragma once
 #include <set>

@@ -1,5 +1,8 @@
 // The relay service of a hub or peer relay: assigns slots, forwards packets between them and
 // enforces the rate limit. The caller decides who gets a slot.
+//
+// A node has at most one slot, whose index and key stay the same until it is released. Only move()
+// changes where its packets go, so the source of a relayed packet cannot redirect them.
 #pragma once
 #include "dataplane/shared_relay.h"
 #include "node/core/component.h"

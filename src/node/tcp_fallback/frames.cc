@@ -63,6 +63,7 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   link.selector.reset();
   if (by_tcp && link.tcp != from.endpoint) set_connection(now, link, from.endpoint);
   if (by_tcp) retain_connection(session, link);
+  // Checks over UDP and TCP overtake each other, and an old one must not undo a switch.
   if (check.timestamp < link.timestamp) return;
   link.timestamp = check.timestamp;
   set_mode(now, session, link, link.tcp ? check.mode : Mode::kUdp);

@@ -33,6 +33,7 @@ bool TransportManager::is_leader(const Session& session) const {
   if (!session.is_to_hub()) {
     return config_.punch && PathManager::has_agent(session) && self_.id < *session.id;
   }
+  // Two hubs register with each other, so each would otherwise lead.
   const bool is_mutual = session.is_to_online_hub() && registered_->is_registered(*session.id);
   return !is_mutual || self_.id < *session.id;
 }

@@ -2,6 +2,10 @@
 // substitutes a TCP connection when that is better. One side leads the decision: a node toward its
 // hub, or otherwise the smaller Id.
 //
+// The follower changes its transport only for the leader's newest CHECK, for a frame that opens
+// the session, or when the connection closes. A delayed data packet never moves it. Dials that a
+// peer requests are rate limited, and never go to a well-known port.
+//
 //   transport_manager.cc   per-session state and driver reports
 //   leader.cc              drives the TransportSelector
 //   frames.cc              connectivity checks and TCP hole punching

@@ -78,6 +78,8 @@ void UplinkManager::handle_frame(Instant now, const Session& session, const wire
   }
   Entry& entry = entries_[selected_];
   entry.monitor.on_received(now);
+  // A hub has responded through this uplink. If the probes still go unanswered, then it blocks
+  // them, and their loss must not count as an outage.
   entry.ignores_probes = entry.monitor.is_silent();
   connected_at_ = now;
 }
@@ -155,7 +157,9 @@ bool UplinkManager::is_eligible(Instant now, State state, std::size_t index) con
   const bool has_answered = entry.monitor.rtt().has_value();
   const bool may_work = has_answered ? standby.health != path::Health::kDead
                                      : entry.ignores_probes && !standby.is_held;
-  // If the hubs have been silent, the selected uplink is about to answer too.
+  // When a hub returns from an outage, a faster standby hears from it first. The selected uplink
+  // gets a little more than its RTT to answer too, before the standby counts as the only one that
+  // works.
   const Nanoseconds grace = 2 * kUplinkTick + current.monitor.rtt().value_or(0ns);
   const bool is_confirmed = may_work && now - entry.confirmed_at.value_or(now) >= grace;
   switch (state) {
@@ -239,6 +243,7 @@ bool UplinkManager::handle_timeout(Instant now) {
   review_sessions(now);
   Entry& current = entries_[selected_];
   for (Entry& entry : entries_) {
+    // Only an answer that arrived during the current silence shows that the hubs are not its cause.
     if (entry.confirmed_at < current.monitor.awaiting_reply_since().value_or(now))
       entry.confirmed_at.reset();
   }
@@ -259,6 +264,8 @@ bool UplinkManager::handle_timeout(Instant now) {
     entry.contender_since = contends ? earlier(entry.contender_since, now) : std::nullopt;
     const bool is_due = entry.monitor.last_probe() <= now - probe_interval(now, i);
     const bool carries_data = i == index && is_busy(now);
+    // An uplink may pass small probes and drop data. The one that carries data therefore gets a
+    // padded probe every 2 s, which is repeated if it is lost.
     const bool pads =
         (is_due || carries_data) && entry.monitor.unanswered() == 0 &&
         entry.monitor.next_data_probe().value_or(carries_data ? padded_at_ + 2s : now + 1s) <= now;
@@ -286,6 +293,8 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
                                 (current.monitor.silence(now) >= kUplinkTimeout ||
                                  kEarlyProbes.try_consume(now, entry.bursts_full_at))))
     return 0ns;
+  // An overdue uplink is probed quickly at first, and then with exponential backoff. One that is
+  // preferred to the selected uplink is checked more often, since the traffic should return to it.
   if (is_overdue(now, entry, kUplinkTick) || entry.ignores_probes) {
     const int doublings = std::clamp((entry.monitor.unanswered() - 8) / 3, 0, 10);
     return std::min(kUplinkTick * (1 << doublings),
@@ -381,7 +390,8 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
   if (targets.empty()) return;
   std::rotate(targets.begin(), targets.begin() + monitor.unanswered() % std::ssize(targets),
               targets.end());
-  // A hub limits STUN per subnet, but it answers nothing else after a restart.
+  // A hub limits STUN per subnet, so PINGs suffice while they are answered. After a restart,
+  // however, it has lost the session and answers only STUN.
   targets.resize(pings > 0 && monitor.unanswered() == 0 ? 0
                                                         : std::min(targets.size(), kProbedHubs));
   monitor.on_probe_sent(now, ping.timestamp, padded_bytes);

@@ -1,6 +1,14 @@
 // Selects the uplink through which all of this node's paths leave. Each uplink has a PathMonitor,
 // fed by PINGs to the hubs on the selected one, and by STUN requests on the others, where a PING
 // would make the hub move the session. Hubs select no uplink: they answer where they are contacted.
+//
+// A dead uplink and a dead hub both cause silence. The node therefore leaves a silent uplink only
+// after a hub has answered on another one, and the selected one has had time to answer too. The
+// exception is State::kOffline: if nothing has worked for seconds, it also tries the uplinks that
+// probes cannot judge, because they may block UDP.
+//
+// Index 0 is the host's own choice. In this class, a "trial" is the time that an uplink gets to
+// carry a session, and has nothing to do with path::Trial.
 #pragma once
 #include "node/hub_client/hub_client.h"
 

@@ -115,6 +115,8 @@ void PathAgent::set_relays(Instant now, const std::vector<Relay>& relays) {
   relays_ = std::move(next);
   for (auto it = surveys_.begin(); it != surveys_.end();) {
     const bool is_gone = it->first != kSocket && !find_relay(it->first);
+    // A relay that keeps failing also keeps leaving the list. Its hold-down must outlast that, or
+    // it would be chosen again each time that it returns.
     if (is_gone) it->second = {it->second.hold};
     it = is_gone && it->second.hold.is_forgotten(now) ? surveys_.erase(it) : std::next(it);
   }
@@ -124,6 +126,8 @@ void PathAgent::set_relays(Instant now, const std::vector<Relay>& relays) {
 void PathAgent::uplink_changed(Instant now) {
   now_ = now;
   if (relays_.empty()) return;
+  // What was measured through the previous uplink says nothing about this one. LAN paths use no
+  // uplink, so they stay.
   for (RelayPath& relay : relays_) relay.monitor = {};
   for (CandidatePair& pair : pairs_) {
     if (pair.path_kind() == PathKind::kLan) continue;
@@ -196,6 +200,9 @@ void PathAgent::handle_authenticated(Instant now, PathId path, const Endpoint& f
   pair->on_received(now, !dormant_);
   // Prefer the peer's latest source address over a path that was never validated.
   const CandidatePair* const current = selected_pair();
+  // Anyone who can copy a packet can deliver it first from another address, so a new source is only
+  // probed. If there is no validated path and no relay, however, the latest source is the best
+  // guess.
   const bool provisional = current && current->state() == PairState::kProbing;
   if (!selected_ || provisional)
     select(now, SelectedPath{kSocket, from, pair->path_kind()}, Verdict::kFailover);
@@ -216,6 +223,7 @@ Result<void, Drop> PathAgent::handle_probe(Instant now, PathId path, const Endpo
   const std::uint64_t id = probe->transaction ^ (probe->sequence * 0x9e3779b97f4a7c15u);
   if (!seen_probes_.insert(id)) return Fail(Drop::kReplayed);
   handle_authenticated(now, path, from);
+  // The source has no pair if the table is full, or if the filter rejects the address.
   if (path == kSocket && !find_pair(from)) return Fail(Drop::kTooManyPairs);
 
   outgoing_.push({.path = path,
@@ -298,6 +306,8 @@ void PathAgent::fail_over(Instant now) {
 // The MTU search sends a probe of the minimum size when data seems to be lost. If that is lost too,
 // the monitor repeats it.
 std::optional<Instant> PathAgent::next_padded_probe(const ProbedPath& path) const {
+  // A backup path carries no data, so its MTU is not worth probes. The same holds for a relay that
+  // is idle or has not answered yet.
   const bool searches =
       &path == selected_pair() || (&path == active_path() && in_use() && path.monitor.rtt());
   const bool repeats = in_use() && path.monitor.health(now_) != Health::kDead;
@@ -319,6 +329,7 @@ std::optional<std::size_t> PathAgent::poll_padded_probe(Instant now, ProbedPath&
 
 std::optional<Instant> PathAgent::next_probe(const RelayPath& relay) const {
   const bool is_active = &relay == active_path();
+  // Without a direct path, the other relays are the only backups, so they are probed as well.
   const bool is_needed = relay.nominations > 0 || (in_use() && (is_active || !has_direct_path()));
   return is_needed ? std::optional(relay.next_probe(now_, is_active, share_.stretch(now_)))
                    : std::nullopt;

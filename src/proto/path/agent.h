@@ -1,6 +1,18 @@
-// ICE-like path selection for one peer: start on a relay, switch to a direct path once one is
-// validated, and fall back when it fails. That is the default path. A better relay may replace it
-// (agent_detour.cc). Each path has a PathMonitor, and select_path() makes both decisions.
+// Chooses the path to one peer, in the manner of ICE (RFC 8445). Traffic starts on a relay, moves
+// to a direct path once one is validated, and falls back when that fails. The result is the default
+// path. A much better relay, called a detour, may replace it.
+//
+// Guarantees (docs/design/paths.md has the reasons and examples):
+// - A direct endpoint is validated only by a response to one of our probes, from the address that
+//   was probed, or by adopt(). An unvalidated one is selected only while there is no relay and no
+//   validated path.
+// - Probes to an endpoint that has never answered are limited per round, per peer and, through the
+//   shared ProbeBudget, per address and per node.
+// - If a reply on the direct path does not arrive within 1 s, or 3 RTTs if that is longer, the
+//   agent moves to another path. If that is a relay, it tells the peer, whose direction may still
+//   work.
+// - Only the leader, which is one of the two ends, decides on detours and trials.
+// - All containers are bounded.
 //
 //   agent.set_relays(now, relays);
 //   agent.set_remote_candidates(now, candidates);
@@ -9,7 +21,7 @@
 //   agent.selected();                     // where to send data
 //
 // The agent handles only plaintext inner frames; the caller encrypts its output and authenticates
-// its input. Nothing else changes a peer's endpoint. Not thread-safe. All containers are bounded.
+// its input. Not thread-safe.
 #pragma once
 #include <ginnel/result.h>
 
@@ -246,7 +258,7 @@ class PathAgent {
     PathId compared_with;
     bool is_running = false;
   };
-  // The MEASURE exchange on a relay or on the direct path.
+  // The MEASURE exchange on a relay or on the direct path, and the trials of that path.
   struct Survey {
     HoldDown hold;  // on returning to the relay, or on leaving the direct path
     std::optional<Measurement> result;

@@ -1,7 +1,9 @@
 // PathAgent: decides whether the session takes a *detour*, a relay other than its default path.
 //
-// One end of the session, the leader, sends MEASURE on each path while there is traffic. These
-// frames also carry its results and its choice, which the follower adopts.
+// Each end detects a failure by the silence of the path on which it sends, so both must use the
+// same one. One end of the session, the leader, therefore decides. While there is traffic, it sends
+// MEASURE on each path. These frames also carry its results and its choice, which the follower
+// adopts.
 #include <algorithm>
 
 #include "proto/path/agent.h"
@@ -54,6 +56,7 @@ void PathAgent::investigate_change(Instant now, const ProbedPath& path,
                                    const std::optional<Quality>& known, Nanoseconds rtt) {
   if (!known || !should_measure(now)) return;
   const Margin margin = kAutoMargins.to_start;
+  // A move comes closer if the path in use has become much slower, or another one much faster.
   const bool favors_move =
       &path == active_path() ? margin.is_met(known->high_rtt, rtt) : margin.is_met(rtt, known->rtt);
   if (!favors_move || share_.stretch(now) == 1) return;
@@ -126,6 +129,7 @@ void PathAgent::follow(Instant now, PathId path, const Measure& measure) {
   if (rtt > 0ns) survey.result = {path, rtt, measure.loss / 65535.0, measure.carries_less, at};
   // Frames on a fast path overtake older ones. The timeout covers a leader that has restarted.
   if (followed_at_ > now - kMeasureLifetime && measure.sequence <= measure_sequence_) return;
+  // This frame does not name the detour. The follower learns it from the frame that arrives on it.
   if (measure.detour == Measure::Detour::kOtherPath) return;
   measure_sequence_ = measure.sequence;
   followed_at_ = now;
@@ -151,6 +155,8 @@ PathAgent::Options PathAgent::detour_options(Instant now) {
     const Survey& survey = surveys_[relay.relay.path];
     Option& option = out.add(relay.route(), {relay.estimate(now), 1, now < survey.hold.until});
     option.is_held |= active_->path == kSocket && now < surveys_[kSocket].hold.until;
+    // Packets may arrive through a relay that works only toward us. It takes answers to MEASURE to
+    // show that both directions work.
     if (!survey.result || relay.monitor.is_silent()) option.health = Health::kDead;
   }
   for (Option& option : out.options) {
@@ -184,6 +190,8 @@ void PathAgent::compare_paths(Instant now) {
   explanation_.record(is_pinned() ? Verdict::kPinned : verdict);
   // If only its losses speak against the direct path, it takes new samples to outweigh them.
   if (verdict == Verdict::kStillBetter && lead_of(kSocket)) share_.investigate(now, kDecisionTime);
+  // A route that alternates between good and bad would drag the session along. Each return to the
+  // direct path therefore lengthens the wait before the next detour.
   if (verdict == Verdict::kPreferredUp) surveys_[kSocket].hold.extend(now);
   if (const PathId next = all.routes[index].path; is_move(verdict))
     set_detour(now, next == kSocket ? std::nullopt : std::optional(next), verdict);
@@ -207,6 +215,7 @@ void PathAgent::measure_if_due(Instant now, const SelectedPath& route, Verdict v
   double stretch = share_.stretch(now);
   if (config_.is_to_hub && detour_ && route.path == kSocket)
     stretch = std::min(stretch, kHubDetourStretchMax);
+  // The follower keeps sending on the old path until a MEASURE tells it of the move.
   const bool announces = route == active_ && survey.probed_at < detour_changed_at_;
   // Sparse traffic pays for so few samples that one loss would delay a decision by many seconds.
   const bool was_lost = route == active_ && active_path()->monitor.unanswered() == 1 &&

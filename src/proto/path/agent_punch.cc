@@ -37,6 +37,8 @@ constexpr std::size_t kProbeIpBytes = 128;
 void PathAgent::maybe_start_round(Instant now) {
   const bool backing_off = timers_.is_set(Timer::kRetry) && failures_ > 0;
   if (round_.running || backing_off || now >= demand_until_) return;
+  // A working direct path needs no round, unless a LAN path may have appeared: this host has joined
+  // another network, or a LAN that failed may be back.
   if (!has_direct_path() || must_announce_ || is_lan_retry_due(now)) start_round(now);
 }
 
@@ -119,6 +121,7 @@ void PathAgent::prime_all(Instant now) {
 }
 
 void PathAgent::prime(Instant now, CandidatePair& pair) {
+  // A private address outside our subnets is allowed so few packets that none is spent on priming.
   if (pair.packets() > 0 || pair.packets_max() < CandidatePair::kPacketsMax) return;
   for (const std::uint8_t ttl : prime_ttls()) send_probe(now, pair, 0, ttl);
 }
@@ -138,6 +141,8 @@ void PathAgent::on_call_timer(Instant now) {
     send_call_me_maybe(true);
     return;
   }
+  // A probe from the peer normally makes the call unnecessary. After a network change, the peer
+  // still needs it to learn our new LAN candidates.
   if ((round_.peer_ready && !must_announce_) || round_.calls_left == 0) return;
   --round_.calls_left;
   round_.call_sent = true;
@@ -199,8 +204,13 @@ Result<void, Drop> PathAgent::handle_call_me_maybe(Instant now, ConstBytes body)
   for (CandidatePair& pair : pairs_) {
     if (is_directly_reachable(pair)) pair.start_probing(now);
   }
+  // The caller has primed, and waits for this reply before it probes at full TTL.
   if (!parsed->reply && peer_primed) send_call_me_maybe(true);
+  // We called without knowing any candidate, so the peer has only primed. Now that we have primed
+  // too, it may probe.
   if (parsed->reply && std::exchange(round_.sent_unprimed, false)) send_call_me_maybe(true);
+  // The other end of that case: our reply makes the caller probe at full TTL, so our primers need a
+  // head start.
   if (!parsed->reply && !peer_primed) {
     round_.reply_due = true;
     timers_.set(Timer::kCall, now + kPrimeDelay);

@@ -90,7 +90,8 @@ void PathAgent::reselect(Instant now) {
     if (age > kFreshWindow) continue;
     Option& option =
         all.add({kSocket, pair.remote(), pair.path_kind()}, {pair.monitor.estimate(now)});
-    // A timeout takes effect in handle_timeout(), which also tells the peer.
+    // If the current path were left here, the peer would not be told. Its timeout therefore takes
+    // effect only in handle_timeout(), which also nominates the relay.
     if (&pair == current && !pair.monitor.drops_data()) option.health = Health::kAlive;
     option.rank = pair.path_kind() == PathKind::kLan ? kLanRank : kDirectRank;
     if (age > kActiveWindow) option.rank += kQuietLanRank;
@@ -109,14 +110,16 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Ver
     switched_at_ = now;
     if (!timers_.is_set(Timer::kIdle)) timers_.set(Timer::kIdle, now + config_.idle_after);
     if (selected_pair()->is_validated()) refresh_mtu(now, selected_pair()->mtu);
-    // A detour that has only beaten other relays yields to a direct path.
+    // A detour that was chosen while there was no direct path has only beaten other relays, so it
+    // yields to the new path.
     if (config_.is_leader && !is_bypassing_) detour_.reset();
   }
   update_active(now, verdict);
 }
 
 void PathAgent::update_active(Instant now, Verdict verdict) {
-  // Only heartbeats keep the direct path to an idle hub open.
+  // Only heartbeats keep the NAT mapping toward an idle hub open, and they follow the session. An
+  // idle session must therefore return to the direct path.
   if (detour_ && config_.is_to_hub && now >= measure_until_) {
     detour_.reset();
     verdict = Verdict::kPreferredUp;
@@ -126,6 +129,8 @@ void PathAgent::update_active(Instant now, Verdict verdict) {
                      relay->monitor.health(now) == Health::kAlive &&
                      !(config_.is_leader && relay->monitor.is_silent());
   if (detour_ && (!works || is_pinned())) {
+    // A relay that fails under traffic is held down. One that disappears after the traffic has
+    // ended, such as a peer relay whose slot has expired, is not at fault.
     if (!works && now < measure_until_) surveys_[*detour_].hold.extend(now);
     verdict = works                           ? Verdict::kPinned
               : relay || now < measure_until_ ? Verdict::kFailover

@@ -82,6 +82,8 @@ void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
   const bool had_queue = seen.queued_at > now - DeliveryMeter::kWindow;
   if (has_queue) {
     seen.queued_at = now;
+    // Two things refute a policer: the earlier RTTs included a queue, or the load builds a lasting
+    // one.
     const bool was_mistaken = rtt == low || (is_loaded && had_queue);
     if (was_mistaken) seen.policed_at.reset();
   } else if (is_lossy && !had_queue) {
@@ -183,6 +185,7 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   if (!result.rate) return;
   survey.tried_until = now + kTrialValidity;
   tried->monitor.set_capacity(now, *result.rate);
+  // If the traffic has moved during the trial, the winner has beaten a path that is not in use.
   if (!result.is_better || !active_ || active_->path != trial->compared_with) return;
   unsaturated_at_ = now;
   ramping_until_ = now + kRampUpTime;

@@ -126,6 +126,7 @@ bool PathMonitor::drops_data() const { return unanswered_data_probes_ > kDataPro
 
 // --- quality
 
+// A load that has built no queue for a whole RTT window is not taken for the cause of a later one.
 void PathMonitor::TrustedLoad::update(Instant now, const Load& load, bool has_queue) {
   value = std::max(value, kSafeUtilization * load.delivered);
   if (has_queue) return;
@@ -155,6 +156,8 @@ void PathMonitor::attribute(Instant now, std::size_t answered, const Load& load)
   const auto lost = probes_.rend() - static_cast<std::ptrdiff_t>(answered);
   const auto before = std::find_if(lost, probes_.rend(), is_answered);
   const auto earlier_loss = std::find_if_not(before, probes_.rend(), is_answered);
+  // A path that was down for a few seconds and is otherwise clean is not a lossy path. Such a run
+  // of unanswered probes counts as one loss.
   const bool was_clean = earlier_loss == probes_.rend() || earlier_loss - before >= kOutageProbes;
   const int counted_max = before - lost >= kOutageProbes && was_clean ? 1 : 2 * kOutageProbes;
   for (auto it = lost; it != before; ++it) {

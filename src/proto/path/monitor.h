@@ -1,6 +1,10 @@
 // Estimates the liveness, RTT, loss and throughput of one path of any kind. The owner sends the
 // probes, in whichever frame suits the path, and passes the estimate to select_path().
 //
+// A path is dead only after a reply was expected and nothing has arrived in time, so an idle path
+// does not time out. The estimate leaves out delay and loss that our own traffic may have caused,
+// because that queue would follow the traffic to any other path.
+//
 // Not thread-safe. Remembers a bounded number of probes.
 #pragma once
 #include <vector>

@@ -1,6 +1,9 @@
 // Path MTU discovery with padded probes, searching downward from the interface MTU. While large
 // packets are in use, the result is reconfirmed and larger sizes are retried periodically.
 //
+// An outage loses probes of every size, and must not lower the MTU. Lost probes therefore lower a
+// confirmed size only after one of the minimum size has gotten through.
+//
 //   interface -> 1480 -> 1400 -> 1280 -> 576 -> lost: inconclusive, assume 1280
 //                                         | acked
 //                                         v
@@ -91,6 +94,7 @@ class MtuSearch {
       next_ = now;
     }
     if (!is_probe_size(mtu_bytes) || mtu_bytes < size_) return;
+    // The smallest probe has shown that the path is up, so the sizes in between are worth trying.
     const bool only_min_confirmed = mtu_bytes == kMtuMinBytes && confirmed_ == 0;
     confirmed_ = std::max(confirmed_, mtu_bytes);
     if (only_min_confirmed && running() && max_size_ > kMtuMinBytes) {

@@ -1,5 +1,8 @@
-// Node-wide probe rate limits, shared by all PathAgents, so that no hub or peer can use this node
-// to flood a victim.
+// Limits the probes of all of a node's sessions together.
+//
+// Hubs and peers tell a node where to probe, and may name a victim's address. However many of them
+// do so, an address that has not responded gets at most kPerUnvalidatedAddress probes in each
+// window. All probes also share one rate. Not thread-safe.
 #pragma once
 #include <array>
 #include <map>

@@ -28,6 +28,8 @@ bool carries_less(const Option& other, const Option& current) {
   return other.capacity < kCarriesLessRatio * current.rate;
 }
 
+// Judges a path of a better rank, such as the direct path during a detour. It need not be cheaper:
+// the traffic returns unless the current path still has a clear advantage.
 Verdict judge_preferred(const Option& other, const Option& current, const Policy& policy) {
   if (!policy.over_rank || !other.quality || !current.quality)
     return other.is_held ? Verdict::kHeldDown : Verdict::kPreferredUp;
@@ -40,10 +42,12 @@ Verdict judge_preferred(const Option& other, const Option& current, const Policy
   return is_proven ? Verdict::kPreferredUp : Verdict::kMeasuring;
 }
 
+// Judges a path of the same or a worse rank, which has to be cheaper by a margin.
 Verdict judge_cost(const Option& other, const Option& current, const Policy& policy) {
   const Margin margin = other.rank > current.rank ? policy.over_rank->to_start : policy.within_rank;
   const Quality &ours = *current.quality, &theirs = *other.quality;
   const double our_loss = ours.loss_low();
+  // If the other path does not win even at its most favorable loss, more probes would be wasted.
   if (!margin.is_met(path_cost(theirs.rtt, theirs.loss_low()), path_cost(ours.rtt, our_loss)))
     return Verdict::kBest;
   if (carries_less(other, current)) return Verdict::kCarriesLess;

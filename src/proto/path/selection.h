@@ -1,5 +1,8 @@
 // The pure function that chooses between endpoints, relays, transports and uplinks, and says why.
-// See docs/design/paths.md.
+//
+// select_path() moves the traffic to a healthier path at once. Any other move must respect
+// hold-downs and margins, so unchanged estimates never move the traffic back. See
+// docs/design/paths.md, "Judging a path".
 #pragma once
 #include <cstdint>
 #include <limits>

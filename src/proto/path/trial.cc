@@ -121,6 +121,7 @@ void Trial::finish_train(Instant now, double rate) {
   ++result_.trains;
   if (train_ == Train::kControl) {
     const bool has_room = rate >= kHeadroomRatio * plan_.rate;
+    // The room may only be the burst allowance of a policer, which further trains use up.
     if (has_room && result_.trains <= kControlTrainsMax) return start_train(now);
     // UDP that has room is not throttled, and link repair does not run over TCP.
     if (has_room && plan_.goal == Goal::kTcp) return enter(now, State::kDone);

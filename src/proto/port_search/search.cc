@@ -44,6 +44,8 @@ Search::Search(Instant now, const Options& options, Rng rng)
 void Search::handle_frame(Instant now, const wire::PortSearch& frame) {
   if (frame.id != options_.id || state_ >= State::kSelected) return;
   if (frame.stage == Stage::kBusy || frame.stage == Stage::kAbort) {
+    // A busy peer is retried without a backoff. One that has already taken part cannot claim to be
+    // busy, or it could have us probe again and again.
     was_peer_busy_ = frame.stage == Stage::kBusy && !remote_;
     return enter(now, State::kDone);
   }
@@ -87,6 +89,7 @@ void Search::handle_sample(Instant now, std::size_t socket, const Endpoint& mapp
   if (std::ranges::count(samples_, 0, &Endpoint::port) > 0) return;
   own_.pattern = {options_.is_symmetric ? kRandom : kFixed, 0, samples_.back()};
   if (options_.is_symmetric && options_.predict) own_.pattern = infer_pattern(samples_);
+  // If both NATs are symmetric, the ports can only meet if both are predictable.
   if (options_.is_peer_symmetric && own_.pattern.allocation == kRandom) return abort();
   enter(now, State::kVerifying);
   advance(now);
@@ -101,6 +104,8 @@ void Search::handle_probe(Instant now, const Flow& flow, std::uint16_t number) {
     deadline_ = now + kLinger;
     enter(now, State::kSelected);
   } else if (responses_ < kResponsesMax) {
+    // The opener's repeated probe has come through a hole that our scan left. Answering on that
+    // flow lets the opener select it.
     ++responses_;
     queue_.push_front(flows_.size());
     flows_.push_back(flow);
@@ -108,6 +113,8 @@ void Search::handle_probe(Instant now, const Flow& flow, std::uint16_t number) {
 }
 
 void Search::advance(Instant now) {
+  // The scanner waits until the opener has sent its probes. Before that, the opener's NAT has no
+  // mappings to find.
   if (state_ == State::kVerifying && is_verified_ && (is_opener() || has_peer_sent_)) {
     flows_ = plan_flows({options_.side, own_.pattern, *remote_, options_.sockets_max}, rng_);
     if (flows_.empty()) return abort();

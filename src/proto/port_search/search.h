@@ -8,7 +8,10 @@
 //    it with a normal TTL, and the scanner responds to what gets through the holes left by step 4.
 // 6. The opener selects the first flow on which a probe arrives.
 //
-// Probes are not authenticated, so the caller must validate the result. Not thread-safe.
+// The search sends no probe until the peer has echoed the nonce, probes only the address that was
+// proven, and ends within kSetupTimeout + kProbingTimeout, plus a short wait after a success,
+// whatever the peer sends. Probes are not authenticated, so the caller must validate the result.
+// Not thread-safe.
 #pragma once
 #include <deque>
 #include <optional>

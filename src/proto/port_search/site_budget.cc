@@ -25,6 +25,8 @@ bool SiteBudget::request(Instant now, const Id& opener, std::uint64_t id, const 
 void SiteBudget::finish(Instant now, const Id& opener, std::uint64_t id) {
   const auto found = grants_.find(opener);
   if (found == grants_.end() || found->second.id != id) return;
+  // The hub does not see the probes, and cannot trust a count from the opener. It charges as many
+  // as could have been sent since the grant.
   const auto probes_max = (now - found->second.at) / (Nanoseconds(1s) / kProbesPerSecondMax);
   const Nanoseconds refund = std::max(kScanCost - kSustainedProbeInterval * probes_max, 0ns);
   for (const Address& site : found->second.sites) spent_until_[site] = spent_until_[site] - refund;

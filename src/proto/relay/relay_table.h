@@ -1,6 +1,10 @@
 // A relay's forwarding table. forward() validates the header, hop count, source, tag, quota and
 // destination, then retags the packet. Invalid packets are silently dropped.
 //
+// The relay cannot decrypt what it forwards, so each node tags its packets with the key of its
+// slot. A packet is forwarded only if its tag is valid, only to another slot, and never if it bears
+// the hop count of one that has been relayed. Only packets with a valid tag count against a quota.
+//
 // Not thread-safe. Allocates only in the constructor.
 #pragma once
 #include <array>

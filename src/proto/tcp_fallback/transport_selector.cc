@@ -56,6 +56,8 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
     udp_ = {};
     tcp_ = {};
   }
+  // On a very lossy link, many checks in a row are lost although UDP works. For a short time, an
+  // ACK of our data therefore restarts the timeout.
   if (mode_ == Mode::kUdp && udp_.is_unacked() && inputs.last_ack &&
       now - udp_.last_acked_sent < kDataAckGrace) {
     udp_.monitor.on_received(*inputs.last_ack);
@@ -83,6 +85,7 @@ TransportSelector::Actions TransportSelector::step(Instant now, const Inputs& in
 
 bool TransportSelector::is_udp_unavailable(Instant now, const Inputs& inputs,
                                            Nanoseconds timeout) const {
+  // Between peers, the path agent judges UDP: it works if the agent has a direct path.
   if (!inputs.is_direct || !to_hub_) return !inputs.is_direct;
   if (!inputs.is_offline) return udp_.overdue(now) >= timeout || udp_.monitor.drops_data();
   return now - std::max(last_healthy_, inputs.last_received.value_or(last_healthy_)) >=
@@ -128,6 +131,7 @@ void TransportSelector::handle_trial_result(Instant now, bool is_tcp_faster) {
 void TransportSelector::set_mode(Instant now, Mode mode) {
   if (mode == mode_) return;
   if (mode == Mode::kTcpFallback) {
+    // UDP has failed again right after we returned to it, so the next return must wait longer.
     if (left_tcp_at_ > now - kFlapWindow) udp_hold_.extend(now);
     udp_.consecutive_acks = 0;
   }
@@ -164,7 +168,8 @@ bool TransportSelector::poll_dial(Instant now, const Inputs& inputs) {
   return true;
 }
 
-// If earlier dials failed, the hub may have been down, so give UDP its head start again.
+// If earlier dials failed, the hub was probably down, and the silence of UDP proves nothing. UDP
+// gets its head start again, or the nodes of a restarted hub could all move to TCP.
 void TransportSelector::handle_open(Instant now) {
   if (to_hub_ && dials_ > 1) {
     last_healthy_ = now;

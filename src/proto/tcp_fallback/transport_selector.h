@@ -3,6 +3,9 @@
 //
 // UDP is the default. TCP is used while there is no direct UDP path, or when a trial has found
 // it faster. The old transport stays open after a switch, so no packets are lost.
+//
+// The mode is TCP only while a connection is open. While a connection to a hub lasts, a fallback
+// ends only after three UDP checks in a row have been answered, two of them as large as data.
 #pragma once
 #include "proto/path/monitor.h"
 #include "proto/tcp_fallback/frames.h"
