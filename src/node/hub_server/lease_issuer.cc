@@ -54,6 +54,7 @@ std::optional<Membership> LeaseIssuer::sign(Instant now, records::Lease lease) {
 
 // A lease has no session key, so the pin keeps the one that it has.
 bool LeaseIssuer::pin(Instant now, const Membership& membership) {
+  // WireGuard clients have no pins, so Pins would not see this conflict.
   if (names_->clients().holds(membership.grant().ipv4)) return false;
   PeerRecord claim = trust_.describe(membership);
   if (const Pins::Entry* pinned = trust_.pins().find(claim.id))
@@ -62,7 +63,8 @@ bool LeaseIssuer::pin(Instant now, const Membership& membership) {
   return trust_.pins().claim(claim).has_value();
 }
 
-// One invitation may use at most half of what the others have left.
+// A leaked token with many uses must not exhaust this hub's quota of records. Once half of that is
+// used, an invitation may have at most half of what the others have left.
 bool LeaseIssuer::has_quota_for(const records::Hash& invitation) const {
   const std::size_t used = authority_.set().usage(self_.identity_key).count;
   if (used < records::kHubQuota.count / 2) return true;
@@ -126,8 +128,8 @@ LeaseIssuer::Admission LeaseIssuer::repeat_lease(Instant now, const records::Mem
   return hub_is_full();
 }
 
-// A member could present either of two enrollments, so it gets another only once its lease has
-// expired.
+// A second enrollment would not end the first, so the member could present whichever gives it more
+// access. It therefore gets one only after its lease has expired.
 LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest& request) {
   const records::Member& member = *request.known;
   if (const auto ended = trust_.check_standing(member.membership.provenance(), wall(now)))
@@ -141,7 +143,8 @@ LeaseIssuer::Admission LeaseIssuer::change_token(Instant now, const JoinRequest&
                  "admin can change them directly");
 }
 
-// Only an admin's record changes the owner or end date of an identity.
+// Only an admin's record changes the tenure of an identity. Otherwise a node could escape its end
+// date, or its owner's offboarding, with any other token.
 LeaseIssuer::Admission LeaseIssuer::enroll_again(Instant now, const JoinRequest& request) {
   const records::Member& member = *request.known;
   if (!suits_known_identity(request.terms, member))
@@ -193,6 +196,8 @@ LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& reques
                        .has_suffix = *has_suffix,
                        .enrolled_at = records::to_seconds(wall(now)),
                        .expiry = records::to_seconds(wall(now) + request.terms.lease_lifetime())};
+  // A hub that is cut off may be giving out the same name or address, and its lease arrives only
+  // when the partition ends. What a node inherits is not new, and cannot be contested.
   if (!former) {
     const Nanoseconds window = reaches_all_hubs() ? kRaceWindow : kPartitionWindow;
     lease.contestable_until = records::to_seconds(wall(now) + window);
@@ -256,7 +261,8 @@ bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
   return !terms.name.empty() || !registry_.is_retired(name, id);
 }
 
-// Only keeps the name free for the intended node. The policy ignores a name that is not approved.
+// This only keeps the name free for the intended node, and access does not depend on it. If another
+// hub gives the name away, every node's rules ignore it until an admin has approved it.
 bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const Id& id,
                                     const records::Invitation& terms) const {
   if (terms.name == name) return false;
@@ -490,6 +496,7 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
   if (member.not_after <= wall(now)) return false;
   const records::Hash& invitation = membership.invitation->hash;
   const auto state = registry_.state_of(*membership.invitation, wall(now));
+  // kUsed is normal here, because the lease under review has already been counted.
   if (state != records::InvitationState::kOpen && state != records::InvitationState::kUsed)
     return false;
   // Only the counts that establish() copies show that an ephemeral token is spent. They include the
@@ -550,7 +557,8 @@ std::vector<records::Member> LeaseIssuer::newly_leased(const RecordChanges& chan
   return out;
 }
 
-// A pin that rests on no certificate, but only on a revoked hub's lease, is taken again.
+// A pin that rests only on a revoked hub's lease may have a name or address that the thief chose.
+// Releasing it lets review() pin the node again from its best remaining lease.
 void LeaseIssuer::release_unsupported_pins(const std::vector<records::Member>& members) {
   for (const records::Member& member : members) {
     const Pins::Entry* pinned = trust_.pins().find(member.id);
@@ -573,7 +581,9 @@ bool LeaseIssuer::handle_records(Instant now, const RecordChanges& changes) {
   return has_displaced;
 }
 
-// A retired hub's counts no longer stand. This hub's lease to itself marks that it has copied them.
+// The leases of ephemeral nodes are erased, so only the hubs' counts show that their token is
+// spent. A hub's counts end with its revocation. Without a copy on each new hub, replacing all hubs
+// would reopen such a token. This hub's lease to itself marks that it has made the copy.
 void LeaseIssuer::establish(Instant now) {
   if (is_established_ || !is_enabled()) return;
   if (!authority_.is_hub(self_.id) || !records_.is_synced_with_a_hub()) return;

@@ -1,7 +1,15 @@
-// Decides which enrollments this hub countersigns, and with which name and address.
+// Decides which enrollments this hub countersigns, and with which name and address. Any other hub
+// may be stolen, and hubs do not consult each other before they answer. It guarantees that:
 //
-// Every hub signs a lease of its own for each enrollment that it sees within the invitation's uses
-// and lifetime. Its other leases name a sponsor, and are valid only while that hub is.
+//   - This hub *vouches* for a node, with a lease that has no sponsor, only if it has itself seen
+//     the enrollment within the token's uses and lifetime. Its other leases depend on a sponsor or
+//     on an admin, so revoking a stolen hub also excludes the nodes that the thief has added.
+//   - Repeating an enrollment does not use the token again.
+//   - It gives a new node no name or address that it has pinned to another node.
+//   - It takes a name or address from a permanent node only while that is contestable, and only
+//     for a rival from a hub that never leased to the node.
+//
+// docs/design/authority.md has an example of each hard case.
 #pragma once
 #include "node/core/address_pool.h"
 #include "node/replication/record_service.h"

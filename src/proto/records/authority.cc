@@ -57,7 +57,8 @@ void Authority::rebuild() {
     if (membership && !membership->terms().predecessors.empty()) successors.push_back(*membership);
   }
   rebuild_hubs(hubs);
-  // Neither revoking a successor nor naming a false sponsor brings its predecessors back.
+  // A replaced node stays out even if its successor is revoked, or a stolen hub names a false
+  // sponsor in the successor's lease. This therefore does not use check().
   replaced_.clear();
   for (const Membership& successor : successors) {
     const std::vector<Id>& former = successor.terms().predecessors;
@@ -119,8 +120,10 @@ void Authority::rebuild_admins() {
   tombstones_ = TombstoneIndex(std::move(standing));
 }
 
-// The least fixed point, so that hubs cannot vouch for each other in a cycle. A hub's later leases
-// cannot withdraw its word, since neither their expiry nor their sponsor matters here.
+// Starts with the hubs that an admin has appointed or confirmed, and adds each hub that one of them
+// has leased to, until no more follow. Two hubs that a thief has enrolled thus cannot keep each
+// other in good standing. The expiry and sponsor of a lease do not matter here, or a stolen hub
+// could exclude the hubs that it has enrolled by replacing their leases.
 void Authority::rebuild_hubs(const std::vector<Membership>& candidates) {
   hubs_.clear();
   hub_enrollments_.clear();
@@ -279,8 +282,9 @@ NodeTags Authority::retag(const Id& id, const NodeTags& tags) const {
   return {out.begin(), out.end()};
 }
 
-// A successor inherits its predecessors' changes. A full list of them can have a gap after the
-// first, so the invitation's tags then include the changes up to there.
+// A successor inherits the tag changes of its predecessors. When their list is full, it keeps the
+// first and drops those after it, so there can be a gap. The invitation's tags then already include
+// the changes up to the gap, and those of the first must not be applied over them.
 NodeTags Authority::tags_of(const Membership& membership) const {
   const Invitation& terms = membership.terms();
   NodeTags out;
@@ -296,6 +300,8 @@ Tenure Authority::tenure_of(const Id& id, Tenure invited) const {
   return apply_ownerships(all<Ownership>(id), std::move(invited));
 }
 
+// A token for a replacement copies the predecessor's tenure when it is created. An admin may change
+// that before the token is redeemed, and the successor must not escape the change.
 Tenure Authority::inherited_tenure(const Provenance& from) const {
   std::vector<RecordPtr> changes;
   for (const Id& former : from.predecessors) {

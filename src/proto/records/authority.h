@@ -1,5 +1,14 @@
-// A node's record set, and who may do what according to it. Every query is a function of the set
-// alone, so nodes that hold the same records agree, in whatever order they received them.
+// A node's record set, and who may do what according to it. It guarantees that:
+//
+//   - A record enters the set only with valid signatures, and only if its signer has the authority
+//     for it. load() is the exception, since it trusts the node's own disk.
+//   - Every query is a function of the set alone. Nodes that hold the same records therefore agree,
+//     in whatever order they received them.
+//   - A record whose signer loses its authority becomes void but stays in the set, so a later
+//     record can restore it.
+//   - Each signer has a quota, so none can crowd out the records of another.
+//
+// A record *stands* while it is in effect. See docs/design/authority.md.
 //
 //   authority.cc      admin keys, hubs, memberships and checkpoints
 //   hub_binding.cc    the names and addresses of hubs
@@ -30,6 +39,8 @@ enum class Insertion : std::uint8_t {
 };
 inline bool is_new(Insertion result) { return result <= Insertion::kReplaced; }
 
+// Whether a node is a member, and if not, why. Callers compare these values: everything after
+// kUnconfirmed is a revocation, which `readmit` cannot undo.
 enum class Verdict : std::uint8_t {
   kValid,
   kUnconfirmed,  // no hub in good standing vouches for it, or see Authority::permits()
@@ -49,6 +60,7 @@ class Authority {
   struct Admin {
     RecordPtr appointment;  // null if only the removal has arrived
     RecordPtr removal;
+    // The records that stand in spite of the removal.
     std::set<Hash> kept;
   };
 

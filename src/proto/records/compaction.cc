@@ -85,6 +85,7 @@ class TombstonePlanner {
     const Invitation& terms = invitation.as<Invitation>();
     if (terms.predecessors.empty() || horizon_.is_obsolete(invitation)) return;
     inherited_.insert(terms.predecessors.begin(), terms.predecessors.end());
+    // The token can still be redeemed, for which the hub must find the node that it replaces.
     if (wall_ < to_wall(terms.expiry)) spared_.insert(terms.predecessors.back());
     // A successor's lease keeps its predecessors out, until they have tombstones.
     if (std::ranges::all_of(terms.predecessors,

@@ -64,6 +64,7 @@ Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> si
     entry.audience = audience_of(*record);
   }
   if (entry.audience == Audience::kNobody) return Insertion::kUnauthorized;
+  // Not an error: a hub's or admin's history is of no use to an ordinary peer.
   if (entry.audience > scope_of(self_)) return Insertion::kKnown;
   const RecordPtr replaced = find_predecessor(entry);
   if (replaced && precedence_of(record) < precedence_of(replaced)) return Insertion::kKnown;
@@ -374,6 +375,8 @@ bool Authority::has_quota(const RecordSet::Entry& entry) const {
   if (record.is_administrative() && entry.audience == Audience::kHistory)
     return used.count < limit.count / 8 * 7 && used.bytes < limit.bytes / 8 * 7;
 
+  // Every node stores the leases of hubs and replacements, so a thief with one such token and a hub
+  // could otherwise make them all store any number. See kExcessEnrollmentsMax.
   const auto* lease = record.get_if<Lease>();
   if (!lease || entry.audience != Audience::kEveryone ||
       confirmation_of(hash_of(lease->enrollment)))

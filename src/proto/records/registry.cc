@@ -16,6 +16,9 @@ std::optional<Member> Registry::find(const Id& id) const {
     candidates.push_back({id, *found, verdict, "", found->not_after()});
   }
   if (candidates.empty()) return std::nullopt;
+  // In order: the best verdict, the newest invitation if the node has enrolled again, a signer that
+  // is still a hub, the preferred hub, the name and address that most leases agree on, and the
+  // newest lease.
   Member best = std::ranges::max(candidates, {}, [&](const Member& candidate) {
     const Record& lease = *candidate.membership.lease;
     const auto agreement = std::ranges::count_if(candidates, [&](const Member& other) {
@@ -83,6 +86,8 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
     if (client.name == name && !authority_.is_revoked(id_of(client, authority_.network())))
       return true;
   }
+  // A node can also lose access without a revocation that names it, so no record says that its name
+  // is retired. Rules may still grant that name something.
   std::set<Id> candidates;
   for (const RecordPtr& naming : authority_.all<Naming>()) {
     if (naming->as<Naming>().name == name) candidates.insert(naming->as<Naming>().id);

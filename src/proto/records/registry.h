@@ -1,4 +1,8 @@
 // The members and invitations of a network, as a view of a record set that includes the history.
+// Only hubs and admins have that, so on other nodes most members are missing.
+//
+// It has no state of its own. Each hub signs its own lease for a node, and they can disagree, so
+// the registry picks one per node: never one with a worse verdict than another.
 #pragma once
 #include "proto/records/authority.h"
 

@@ -64,7 +64,8 @@ struct Lapse {
   std::uint64_t not_before = 0;
 };
 
-// Erases the records that a node no longer needs.
+// Erases the records that a node no longer needs. It measures every waiting period from when this
+// node first held a record, so no date that a thief signs can shorten one.
 class Collector {
  public:
   // `authority` must outlive this object.
