@@ -98,7 +98,7 @@ Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& ad
                       Remedy::kRemoveOwnEndDate,
                       {self_.name}});
   const auto active = std::ranges::count_if(authority_.admins(), [&](const auto& entry) {
-    // A key of this node is about to be rotated out.
+    // This node's present key does not count, because the new one is about to replace it.
     return !entry.second.removal &&
            entry.second.appointment->template as<records::Appointment>().holder != self_.id;
   });

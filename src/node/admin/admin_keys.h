@@ -1,5 +1,8 @@
 // What the root key does: appointing and removing admin keys. A node never has that key. It
 // prepares a RootRequest, and publishes the records that the holder of the key has signed for it.
+//
+// The node may be compromised, so sign_as_root() signs only the action, and removes only the key,
+// that the operator has named. It cannot check the list of records that a removal keeps.
 #pragma once
 #include "node/admin/admin_signer.h"
 

@@ -1,5 +1,10 @@
 // Signs records with this node's admin key, and chains each to the one before it. Now and then it
 // also signs the tombstones and summaries that let nodes collect the history.
+//
+// The chain contains only what this machine has signed, because its head is kept on the local disk
+// and never taken from the network. After a theft of the key, the head therefore identifies the
+// owner's records, whatever dates the thief has used. The signer also keeps the chain short enough
+// for a removal to list it, and leaves a quarter of that space to records other than invitations.
 #pragma once
 #include "node/replication/record_service.h"
 

@@ -31,6 +31,8 @@ Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) co
     }
     return names_->resolve(peer);
   }
+  // Former members keep their names in the registry, so several can match. A node with access comes
+  // first, then a permanent one, then one that can be readmitted, and then the latest.
   const auto rank = [&](const records::Member& member) {
     const bool is_permanent = !member.membership.terms().is_ephemeral;
     const bool has_access =
@@ -84,7 +86,9 @@ bool Administration::is_supported(const records::Membership& membership,
       });
 }
 
-// A hub that the thief enrolled must not vouch for the thief's nodes.
+// The hubs whose word counts when `stolen` is revoked. The thief may have enrolled a hub of its own
+// with a spent token, and that one must not vouch for the thief's nodes. Empty if this node cannot
+// tell which are genuine.
 std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
   std::map<Id, records::Membership> others = authority_.hubs();
   others.erase(stolen);
@@ -97,8 +101,10 @@ std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
     return trusted;
   };
   if (std::set<Id> trusted = close({}); !trusted.empty() || others.empty()) return trusted;
-  // Nobody but the first hub saw the second one enroll. Admins invite one after the other, so that
-  // is the one with the oldest invitation, and it must have seen all the later ones.
+  // No other hub is supported without `stolen`, which is normal if that is the first hub: nobody
+  // else saw the second one enroll. Admins invite hubs one after the other, so the second has the
+  // oldest invitation, and must have seen all later ones. An overused or canceled invitation, or a
+  // hub that the second has not seen, may be the thief's work.
   std::erase_if(others, [&](const auto& hub) {
     return authority_.enrollments_of(hub.second.invitation->hash).size() > hub.second.terms().uses;
   });
@@ -132,6 +138,7 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   for (const Id& id : others) hubs.insert(authority_.hubs().at(id).provenance().enrollment);
   for (const records::Member& member : registry_.members()) {
     const records::Membership& membership = member.membership;
+    // `retire` after `revoke`: the admin has checked the nodes that only this hub vouched for.
     const bool is_stranded =
         is_retirement && member.verdict == Verdict::kUnconfirmed &&
         std::ranges::count(registry_.leases_of(membership), hub,
@@ -160,7 +167,7 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (auto allowed = signer_.check("revoke " + std::string(peer)); !allowed)
     return Fail(allowed.error());
   auto id = resolve(now, peer);
-  // A hub may have withheld the enrollment.
+  // A hub may have withheld the enrollment, so a peer's Id is accepted even if it is unknown.
   if (const auto literal = Id::parse(peer);
       !id && literal && !literal->is_nil() && !literal->is_hub())
     id = *literal;
@@ -184,6 +191,9 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   const records::RecordPtr earlier = authority_.current<records::Revocation>(*id);
   records::Revocation revocation =
       earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
+  // This name is retired. A stolen hub can add a suffix in its lease, which would leave the real
+  // name free for the next node. The pin is used instead, or else the name that a permanent node
+  // has signed itself.
   if (const auto member = registry_.find(*id))
     revocation.name = trust_.pins().contains(*id)
                           ? trust_.pins().name_of(*id)

@@ -1,5 +1,9 @@
 // What an admin key does. It works on any node that holds one.
 //
+// The records that a command reads can include a thief's, from a stolen hub or another admin key.
+// What an honest admin signs outlasts the thief's removal, so a command signs only the change that
+// was asked for. For example, `tag` lists the tags that change, and not all of them.
+//
 // Every command can fail like AdminSigner::check() and sign(). On a peer, a change has reached the
 // network only once RecordService::is_delivered().
 #pragma once

@@ -76,6 +76,7 @@ bool CertificateManager::proves_conflict(Instant now, const records::Membership&
       !authority.verify_signatures(*rival) || !is_acceptable(now, *rival))
     return false;
   const records::Certificate own = current();
+  // A stolen hub could have signed any contestable_until, so the token's expiry bounds it.
   const bool is_recent =
       wall(now) < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
                       kConflictMemory;
@@ -102,6 +103,7 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
                             offer->provenance().issuer == self_.provenance.issuer &&
                             wall(now) < records::to_wall(self_.enrolled_at) + kSuffixRemovalWindow;
   if (offer->enrolled_name() == self_.enrolled_name && offer->grant().ipv4 == self_.ipv4()) {
+    // A stolen hub could offer a lease that is about to expire, in place of a better one.
     const bool is_improvement = !is_acceptable(now, current()) ||
                                 offer->not_after() > wall(now) + offer->lifetime() * 3 / 4;
     if (renewal_time(now) <= wall(now) && is_improvement) reissue(now, *offer);

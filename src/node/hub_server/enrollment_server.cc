@@ -63,6 +63,8 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
     return Fail(Rejection{RejectCode::kTokenInvalid, "unknown token"});
   if (authority.is_revoked(self_.id))
     return Fail(Rejection{RejectCode::kNotAHub, "the hub was revoked"});
+  // A restarted hub is still collecting certificates, and a new one may lack the records that show
+  // which tokens and names are in use.
   if (resync_until_ > now || !authority.is_hub(self_.id) ||
       (records_.is_new() && !self_.provenance.is_direct))
     return Fail(Rejection{RejectCode::kBusy, "the hub is starting; try again in a few seconds"});
@@ -81,6 +83,7 @@ void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes bod
   const auto enrollment = authenticate(now, session, body);
   if (!enrollment) return reject(now, session, enrollment.error());
   const Id id = wire::derive_id(trust_.network(), enrollment->role, enrollment->identity);
+  // The joiner has repeated its request during the commit, perhaps in a new session.
   if (const auto waiting = pending_.find(id); waiting != pending_.end())
     return void(waiting->second.peer = session.handle);
 
@@ -206,6 +209,7 @@ void EnrollmentServer::handle_resync_request(Session& hub, ConstBytes body) {
       return out_.count_drop(DropReason::kControlBacklog);
     sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
   }
+  // The empty response claims that the list is complete, which a node in a large network cannot.
   if (!directory_service_->is_partial())
     sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
 }
