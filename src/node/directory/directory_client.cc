@@ -30,6 +30,7 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
     const bool is_global = parts.profile && parts.profile->is_global;
     if (!is_global) watches_.keep(id);
   }
+  // The cache does not cover everything, so the network was large when this node last ran.
   if (!cache_.entries().empty() && std::ranges::count(cache_.covered(), directory::kAll) == 0)
     watches_.assume_large();
   was_complete_ = is_only_node && awaited_.empty() && !knows_hubs();
@@ -77,6 +78,7 @@ void DirectoryClient::publish_profile(Instant now) {
 void DirectoryClient::activate(Instant now, const Id& hub) {
   HubView& view = views_[hub];
   const std::uint64_t epoch = find(hub) ? find(hub)->hello.peer_epoch() : 0;
+  // A hub that has restarted may lack a subscriber only because that has not returned yet.
   if (std::exchange(view.epoch, epoch) != epoch) view.former_subscribers.clear();
   view.is_active = true;
   view.has_sent_profile = false;
@@ -185,8 +187,9 @@ bool DirectoryClient::is_loaded() const {
   });
 }
 
-// Whether other nodes' hubs have reported every subscriber with one of the keys, which have been
-// watched from `since`.
+// Whether the hubs have reported every subscriber with one of the keys, which have been watched
+// from `since`. One complete answer is enough. A partial one means that another hub has a
+// subscriber which that hub lacks, so it counts only after the others have had time to answer.
 bool DirectoryClient::is_current(Instant now, std::span<const directory::Key> keys,
                                  Instant since) const {
   bool has_partial_answer = false, have_all_answered = true;
@@ -216,6 +219,8 @@ ChannelDirectory::Coverage DirectoryClient::coverage(Instant now, const KcpStrea
     return Coverage::kCurrent;
   }
   if (was_complete_ || (watched && watched->was_current)) {
+    // Without an answer, an earlier list is stale unless this node is its own source: it has no
+    // hubs at all, or is itself a hub with which nodes are registered.
     const bool is_source = !knows_hubs() || (config_.hub && is_connected(now));
     return is_source ? Coverage::kCurrent : Coverage::kStale;
   }
@@ -227,6 +232,9 @@ ChannelDirectory::Coverage DirectoryClient::coverage(Instant now, const KcpStrea
 std::vector<ChannelDirectory::Listener> DirectoryClient::listeners(
     const KcpStreamKey& channel) const {
   std::vector<Listener> out = subscribers_.listeners(channel);
+  // A subscriber is missing from the Directory if its certificate was rejected. If only the dates
+  // were wrong, this node's clock may be at fault, so the subscriber is reported rather than
+  // hidden.
   for (Listener& listener : out) listener.has_clock_conflict = !directory_.find(listener.id);
   std::erase_if(out, [&](const Listener& listener) {
     return listener.has_clock_conflict && !clock_conflicts_.contains(listener.id);
@@ -265,7 +273,10 @@ void DirectoryClient::review(Instant now) {
   }
 }
 
-// A hub that has just started waits for its former subscribers, and briefly for new ones.
+// A hub that has just started has an empty directory, and publishers must not take that for a
+// channel without subscribers. It reports kWaiting until its former subscribers have had time to
+// return, and briefly for new ones. That time starts only when it is in touch with some node,
+// because it may itself be cut off.
 void DirectoryClient::await_subscribers(Instant now) {
   if (!connected_at_ && is_connected(now)) connected_at_ = now;
   const bool expects_nodes = !awaited_.empty() || knows_hubs();
@@ -306,6 +317,7 @@ void DirectoryClient::save() {
 void DirectoryClient::save_entry(const Id& id) {
   const Peer* peer = directory_.find(id);
   ProfilePtr profile = subscribers_.last_profile(id);
+  // The hub may restart again before this subscriber returns, and must then still wait for it.
   if (awaited_.contains(id) && !profile) return;
   if (!peer || (config_.hub ? !profile : !watches_.is_needed(id))) return cache_.erase(id);
   const EntryParts* cached = cache_.find(id);
@@ -334,7 +346,8 @@ void DirectoryClient::restore(Instant now) {
   observer_->nodes_changed(now);
 }
 
-// In a large network, only the watch of a kept peer would reveal its return.
+// Erases the cached entries that no hub lists. In a large network, a kept peer's certificate stays,
+// because it makes the next start watch that peer, and nothing else would reveal its return.
 void DirectoryClient::prune(Instant now) {
   if (!is_connected(now)) return;
   std::vector<Id> unlisted;

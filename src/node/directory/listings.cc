@@ -75,12 +75,16 @@ void DirectoryClient::handle(Instant now, const Id& hub, const directory::Synced
     schedule_prune(now);
   }
   for (const Id& id : stale) handle(now, hub, directory::Removal{id});
+  // The same incarnation of the hub listed these before this node lost it, and has since given up
+  // on them. They need not get the grace period that follows an outage of the hub.
   for (const Id& id : std::exchange(view.former_subscribers, {})) {
     const auto lists = [&](const auto& entry) { return entry.second.find(id) != nullptr; };
     if (std::ranges::any_of(views_, lists)) continue;
     subscribers_.remove_if_silent(now, id);
     refresh_subscriber(now, id);
   }
+  // Some entries came as hashes. Reporting the watch as answered before their parts have arrived
+  // would let a publisher miss those subscribers.
   view.held_synced = synced;
   view.blocking = view.incomplete;
 }
@@ -95,6 +99,7 @@ void DirectoryClient::release_synced(Instant now, HubView& view) {
 
 void DirectoryClient::handle(Instant now, const Id& hub, const directory::Entry& entry) {
   HubView& view = views_.at(hub);
+  // An entry without network_info only answers a fetch, and must not bring back a removed listing.
   if (entry.id == self_.id || (!entry.network_info && !view.find(entry.id))) return;
   if (!view.find(entry.id) && view.listings.size() >= kPeersMax)
     return out_.count_drop(DropReason::kTableFull);
@@ -232,6 +237,7 @@ void DirectoryClient::apply(Instant now, const Id& hub, const Id& id, Repeat rep
       !is_direct &&
       (!peer || (listing.is_online && peer->chain_hash != listing.parts.certificate_hash));
   if (is_new_record) peer = admit(now, hub, id, listing.parts.certificate);
+  // admit() may have applied a key rotation, which can end the session with the hub.
   if (!views_.at(hub).is_active) return;
   if (peer && !is_direct) set_hub_entry(now, hub, *peer, listing, is_new_record);
   watches_.cover(now, id);
@@ -348,6 +354,7 @@ void DirectoryClient::refresh_subscriber(Instant now, const Id& id, ProfilePtr l
   if (!config_.hub) return;
   const Listing* own = views_.at(self_.id).find(id);
   if (own && !own->is_online && !is_subscriber) hub_.directory().expire(now, id);
+  // If only another hub has the subscriber's channels, this one reports its directory as kPartial.
   indirect_.erase(id);
   if ((directory_.find(id) || clock_conflicts_.contains(id)) &&
       subscribers_.differs_from(id, own ? own->parts.profile : nullptr))

@@ -148,7 +148,9 @@ std::shared_ptr<void> WatchManager::watch_all(Instant now) {
   return all_holders_;
 }
 
-// A lookup covers nothing, since it can end at any time. Nor does kGlobal, which hubs may ignore.
+// Watches the peer's Id unless another watch matches it already, or this node would never learn
+// that it has gone offline. A lookup does not count, since it can end at any time. Nor does
+// kGlobal, which hubs may ignore.
 void WatchManager::cover(Instant now, const Id& id) {
   std::vector<directory::Key> keys;
   for (auto& [hub, view] : views_) {
@@ -159,7 +161,8 @@ void WatchManager::cover(Instant now, const Id& id) {
              watches.mode_of(key).value_or(Mode::kLookup) != Mode::kLookup;
     };
     if (std::ranges::any_of(keys, is_watched)) continue;
-    // The entry may be removed before the watch arrives.
+    // If the hub removes the entry before the watch arrives, the watch matches nothing, and this
+    // node would keep the old listing. A fetch is answered with a Removal in that case.
     if (view.find(id) && !view.watches.mode_of(keys.front())) view.watches.fetch(id, 0);
     view.watches.add(keys.front(), Mode::kUnlimited);
     wake_hub(hub);
@@ -183,8 +186,9 @@ void WatchManager::add(Instant now, directory::Key key, Mode mode) {
 
 // --- Reconciliation
 
-// The network may have shrunk. While another hub is connected, finding out is not worth a new
-// transfer from that one.
+// The network may have shrunk since a watch overflowed, so the limited watches are tried again. All
+// hubs get the same keys, so this is skipped while another hub is connected, which would have to
+// send its entries again.
 void WatchManager::start(Instant now, const Id& hub) {
   const auto is_other = [&](const auto& entry) {
     return entry.first != hub && entry.second.is_active;
@@ -200,12 +204,15 @@ void WatchManager::handle_overflow(Instant now, const Id& hub,
   const bool was_answered = watches.is_answered(overflow.key);
   if (!watches.handle(overflow)) return;
   overflowed_.insert(overflow.key);
+  // The network has outgrown the watch. The peers that it brought are kept, so that names do not
+  // vanish from the hosts file because some other node has joined.
   const bool has_grown = overflow.key == kAll ? !std::exchange(is_large_, true) : was_answered;
   for (const auto& [id, peer] : directory_.peers()) {
     if (!has_grown) break;
     if (overflow.key == kAll || std::ranges::count(keys_of_peer(id), overflow.key) > 0) keep(id);
   }
-  // Changes can be missed between the overflow and the new watches.
+  // The hub sends no changes between the overflow and the new watches, so a peer that left
+  // meanwhile would stay listed. Starting over makes the hub repeat what is still there.
   if (was_answered) watches.restart();
   if (!watches.is_synced()) watches.require_sync();
   reconcile(now);
@@ -292,7 +299,8 @@ std::optional<std::set<Id>> WatchManager::sweep(Instant now) {
     }
   }
   reconcile(now, unused);
-  // A watch of everything would not send them again.
+  // reconcile() may have fallen back to watching everything. If that watch was in place already,
+  // the hubs would not send the evicted entries again.
   if (wants_all(now)) unused.clear();
   return unused;
 }

@@ -59,7 +59,8 @@ std::vector<Key> Server::keys_of(const Node& node) {
   return out;
 }
 
-// Those who watch a key that the entry has lost receive the entry once more, and see that.
+// Applies `edit`, and announces the entry to the watchers of its old and new keys. If Bob leaves a
+// channel, its watchers thus receive his entry once more, and see that the channel is missing.
 void Server::change(Instant now, const Id& id, Change what,
                     const std::function<void(Node&)>& edit) {
   Node& node = nodes_[id];
@@ -125,6 +126,7 @@ void Server::notify(Instant now, Key key, const Id& id, Change what, bool has_gr
   std::map<std::uint32_t, bool> is_exceeded;  // by limit
   for (const Id& watcher : ids_with(watchers_, key)) {
     Node& node = nodes_.at(watcher);
+    // Only a limited watch can overflow, and only when a new entry matches it.
     const bool may_overflow = has_grown && node.watched.at(key);
     if (may_overflow && !is_exceeded.contains(node.limit))
       is_exceeded[node.limit] = exceeds(now, key, node.limit);
@@ -151,6 +153,8 @@ void Server::publish(Instant now, const Id& id, Listing listing) {
     if (is_new) edited.certificate_hash = hash_of(listing.certificate);
     edited.listing = std::move(listing);
   });
+  // A node that returns in the same session does not repeat its watches, but has missed changes. It
+  // gets Begin and all matches again.
   if (std::exchange(node.is_online, true) || !node.has_reset) return;
   start_watching(id, node);
   due_.insert(id);
@@ -172,6 +176,8 @@ void Server::mark_offline(Instant now, const Id& id) {
   const auto profile = parse_profile(found->second.profile);
   if (!profile || profile->channels.empty() || has_left(profile))
     return unlist(now, id, Removal::Reason::kSilent);
+  // A subscriber stays listed, without a way to reach it. A publisher that starts now then reports
+  // the messages that it misses, instead of overlooking it.
   change(now, id, {}, [](Node& node) {
     node.listing->relay_index = 0;
     node.listing->network_info = {};
@@ -210,6 +216,7 @@ void Server::apply_profile(Instant now, const Id& id, SharedBytes profile) {
   Node& node = nodes_[id];
   deferred_profiles_.stop(id);
   next_profiles_.erase(id);
+  // The node may have undone a deferred change, for which a barrier is waiting.
   if (profile == node.profile) return repeat_entry(now, id);
   if (work_.is_exhausted(now, id, WorkClass::kFanOut)) {
     next_profiles_[id] = std::move(profile);
@@ -340,7 +347,8 @@ void Server::reset_watches(const Id& id) {
   found->second.has_reset = false;
 }
 
-// The key stays in `watched` until the node removes it, since going offline discards the marker.
+// The key stays in `watched` until the node removes it. If the node goes offline first, its queue
+// is discarded with the Overflow in it, and the key must overflow again when it returns.
 void Server::overflow(const Id& id, Node& node, Key key) {
   watchers_.erase({key, id});
   queue_of(node).new_keys.erase(key);
@@ -438,6 +446,7 @@ Item Server::make_item(const Id& id, Change what) const {
   const auto found = nodes_.find(id);
   if (found == nodes_.end() || !found->second.listing) return Removal{id, what.reason};
   const Node& node = found->second;
+  // A profile that is no longer than its hash is always sent in full.
   const bool has_profile = (what.parts & kProfile) != 0 || node.profile.size() <= sizeof(Hash);
   return Entry{
       .id = id,

@@ -5,8 +5,15 @@
 //     while (has_room(watcher) && server.send_next(now, watcher, send)) {}
 //   }
 //
-// A change costs work for each watcher of that entry, and none for other nodes. A watcher's queue
-// holds Ids rather than entries, so a slow one gets only the latest state. Sans-I/O.
+// It guarantees that:
+//
+//   - A change costs work for each watcher of that entry, and none for other nodes.
+//   - A watcher that keeps reading ends up with the latest state of every entry that it watches.
+//     Its queue holds Ids rather than entries, so a slow one skips the states in between.
+//   - Synced follows every entry that matched a WATCH, even while entries keep changing.
+//   - Announced follows the acknowledgments of the entry's watchers, or kWatcherTimeout.
+//
+// Sans-I/O. See docs/design/directory.md.
 #pragma once
 #include <functional>
 #include <map>

@@ -21,6 +21,7 @@ void WatchList::add(Key key, Mode mode) {
     changed_.insert(key);
     needs_sequence_ = true;
   } else if (entry->second.mode == Mode::kLookup && mode != Mode::kLookup) {
+    // The hub has treated it as an unlimited watch all along, so nothing needs to be sent.
     entry->second.mode = Mode::kUnlimited;
   }
 }

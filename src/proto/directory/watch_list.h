@@ -1,4 +1,6 @@
-// The keys that a node watches at one hub, and which of them the hub has answered. Sans-I/O.
+// The keys that a node watches at one hub, and which of them the hub has answered. A key counts as
+// answered only once a Synced covers the WATCH that added it, so until then a missing entry means
+// "not known yet" rather than "offline". Sans-I/O.
 //
 //   list.restart();
 //   list.add(name_key("bob"), WatchList::Mode::kLookup);
