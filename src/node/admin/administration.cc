@@ -138,7 +138,8 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   for (const Id& id : others) hubs.insert(authority_.hubs().at(id).provenance().enrollment);
   for (const records::Member& member : registry_.members()) {
     const records::Membership& membership = member.membership;
-    // `retire` after `revoke`: the admin has checked the nodes that only this hub vouched for.
+    // Retiring a hub that is revoked already: the admin has checked the nodes that only this hub
+    // vouched for.
     const bool is_stranded =
         is_retirement && member.verdict == Verdict::kUnconfirmed &&
         std::ranges::count(registry_.leases_of(membership), hub,
@@ -192,8 +193,8 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   records::Revocation revocation =
       earlier ? earlier->as<records::Revocation>() : records::Revocation{*id};
   // This name is retired. A stolen hub can add a suffix in its lease, which would leave the real
-  // name free for the next node. The pin is used instead, or else the name that a permanent node
-  // has signed itself.
+  // name free for the next node. The pin is therefore preferred, and then a name that an admin or a
+  // permanent node has signed.
   if (const auto member = registry_.find(*id))
     revocation.name = trust_.pins().contains(*id)
                           ? trust_.pins().name_of(*id)

@@ -1,7 +1,7 @@
 // Manages this node's certificate: lease renewal, session key rotation, and changes to its name,
 // tags and address. It guarantees that:
 //
-//   - No single hub can let the lease run out, because renewal asks each in turn.
+//   - One hub among several cannot let the lease run out, because renewal asks each in turn.
 //   - No single hub can change a permanent node's name or address. The node signs a certificate
 //     with another only if a second hub's lease shows that it has lost a conflict.
 //   - A new session key is on disk before it is used.

@@ -6,9 +6,9 @@
 //   listings.cc           the items of a DIRECTORY message
 //   visibility.cc         waiting until the other nodes know this node's channels
 //
-// coverage() is kCurrent only if the list of a channel's subscribers can be relied on: a hub that
-// knows all of them has answered, or this node has waited long enough for such a hub. A list from
-// before an outage is kStale, and an empty list that only means "not known yet" is kUnknown.
+// coverage() never presents "not known yet" as "no subscribers". It is kCurrent only once a hub
+// that knows all subscribers has answered, this node has waited long enough for such a hub, or it
+// is its own source. A list from before an outage of the hubs is kStale.
 //
 // A hub is trusted only for liveness, relay indices and channels. Certificates prove identities,
 // and each node signs its own endpoints and member tags.
