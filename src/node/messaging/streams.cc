@@ -122,10 +122,9 @@ void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBy
   PendingOpen& pending = found->second;
   ByteVector& kept = pending.early_data;
   if (pending.search || !wire::PortChannel::parse(pending.channel) || offset != kept.size()) return;
-  std::size_t total = 0;
-  for (const auto& [other_call, other] : pending_opens_) total += other.early_data.size();
-  data = data.first(
-      std::min({data.size(), wire::kEarlyBytesMax - kept.size(), kEarlyBytesPerNodeMax - total}));
+  data = data.first(std::min({data.size(), wire::kEarlyBytesMax - kept.size(),
+                              kEarlyBytesPerNodeMax - early_bytes_kept_}));
+  early_bytes_kept_ += data.size();
   kept.insert(kept.end(), data.begin(), data.end());
   send_early_data(pending);
 }
@@ -153,12 +152,17 @@ void Streams::open_outgoing(Session& session, const StreamId& id, const std::str
       outgoing_key(id, channel), is_current ? kFirstWindowSegments : kcp::kRemoteWindowInitial);
 }
 
+PendingOpen Streams::take_pending_open(PendingOpens::iterator it) {
+  early_bytes_kept_ -= it->second.early_data.size();
+  return std::move(pending_opens_.extract(it).mapped());
+}
+
 void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) {
   const auto it = pending_opens_.find(call);
   if (!result && it->second.id) retire(*it->second.id);
   const auto early_bytes = static_cast<std::size_t>(
       result && !result->is_local ? streams_.at(*result).bytes_written : 0);
-  pending_opens_.erase(it);
+  (void)take_pending_open(it);
   emit(StreamOpened{call, std::move(result), early_bytes});
 }
 
@@ -386,11 +390,12 @@ void Streams::reject(const StreamId& id, Code code) {
 }
 
 void Streams::cancel(std::uint64_t call) {
-  const auto pending = pending_opens_.extract(call);
-  if (pending.empty() || !pending.mapped().id) return;
-  const StreamId id = *pending.mapped().id;
-  send_reset(id, pending.mapped().channel, Code::kApplication);
-  retire(id);
+  const auto it = pending_opens_.find(call);
+  if (it == pending_opens_.end()) return;
+  const PendingOpen pending = take_pending_open(it);
+  if (!pending.id) return;
+  send_reset(*pending.id, pending.channel, Code::kApplication);
+  retire(*pending.id);
 }
 
 std::optional<Instant> Streams::next_timeout() const {

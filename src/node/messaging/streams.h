@@ -99,6 +99,7 @@ class Streams : Component {
 
  private:
   using PendingOpens = std::map<std::uint64_t, PendingOpen>;
+  PendingOpen take_pending_open(PendingOpens::iterator it);
   void complete_open(std::uint64_t call, Result<StreamId, Error> result);
   std::optional<Error> try_open(Instant now, PendingOpen& pending);
   std::optional<Error> review_listener(Instant now, PendingOpen& pending);
@@ -140,7 +141,8 @@ class Streams : Component {
   Subscriptions& subscriptions_;
   std::map<StreamId, Stream> streams_;
   StreamQuota quota_;  // counts streams_, including failed ones that the application still holds
-  PendingOpens pending_opens_;  // by call
+  PendingOpens pending_opens_;        // by call
+  std::size_t early_bytes_kept_ = 0;  // by all of them; see kEarlyBytesPerNodeMax
   LocalStreams local_{out_, quota_};
   HostStack host_stack_ = HostStack::kNone;
   std::map<std::uint16_t, std::size_t> address_ports_;

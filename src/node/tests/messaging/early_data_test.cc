@@ -245,6 +245,22 @@ TEST_F(EarlyDataTest, PendingOpensHoldABoundedAmount) {
   EXPECT_EQ(total, kEarlyBytesPerNodeMax);
 }
 
+TEST_F(EarlyDataTest, EndedOpensReleaseTheirShareOfTheBound) {
+  start_peers();
+  const ByteVector data(wire::kEarlyBytesMax);
+  for (std::size_t i = 0; i < kEarlyBytesPerNodeMax / wire::kEarlyBytesMax; ++i) {
+    alice().open(wire_.now(), ++call_, "nobody", "tcp:80", 60s);
+    alice().offer_early_data(call_, 0, data);
+    alice().cancel(call_);
+    alice().open(wire_.now(), ++call_, "nobody", "tcp:80", 10ms);
+    alice().offer_early_data(call_, 0, data);
+    ASSERT_FALSE(await<StreamOpened>(*alice_).value().stream);
+  }
+  open("bob", "tcp:80", random_bytes(100));
+  ASSERT_TRUE(bob().accept(await<StreamIncoming>(*bob_).value().id));
+  EXPECT_EQ(await<StreamOpened>(*alice_).value().early_bytes, 100u);
+}
+
 TEST_F(EarlyDataTest, AnyListenerGetsNoDataBeforeItHasAccepted) {
   start_peers();
   open("@any", "tcp:80", random_bytes(100));
