@@ -40,31 +40,45 @@ void StreamBroker::open(Instant now, ClientId client, const Call& call) {
     if (!id) break;
     avoided.insert(*id);
   }
-  opening_.emplace(++next_id_, Key{client, call.call});
+  const Key key{client, call.call};
+  opening_.emplace(++next_id_, key);
+  opening_by_key_.emplace(key, next_id_);
   core_.streams().open(now, next_id_, call.peer, call.channel, call.timeout, std::move(avoided));
 }
 
+// Returns the core's call for a pending open.
+std::optional<std::uint64_t> StreamBroker::find_open(const Key& key) const {
+  const auto it = opening_by_key_.lower_bound({key, 0});
+  if (it == opening_by_key_.end() || it->first != key) return std::nullopt;
+  return it->second;
+}
+
+// Forgets a pending open, and returns its key.
+std::optional<StreamBroker::Key> StreamBroker::take_open(std::uint64_t core_call) {
+  const auto entry = opening_.extract(core_call);
+  if (entry.empty()) return std::nullopt;
+  opening_by_key_.erase({entry.mapped(), core_call});
+  return entry.mapped();
+}
+
 void StreamBroker::cancel_open(ClientId client, std::uint64_t call) {
-  const auto it = std::ranges::find_if(
-      opening_, [&](const auto& entry) { return entry.second == Key{client, call}; });
-  if (it != opening_.end()) core_.streams().cancel(opening_.extract(it).key());
+  const auto core_call = find_open({client, call});
+  if (core_call && take_open(*core_call)) core_.streams().cancel(*core_call);
 }
 
 bool StreamBroker::apply(ClientId client, const StreamEarlyData& early) {
-  for (const auto& [call, key] : opening_) {
-    if (key == Key{client, early.call})
-      core_.streams().offer_early_data(call, early.offset, *early.data);
-  }
+  if (const auto core_call = find_open({client, early.call}))
+    core_.streams().offer_early_data(*core_call, early.offset, *early.data);
   return true;
 }
 
 void StreamBroker::handle_opened(const node::StreamOpened& opened) {
-  const auto opening = opening_.extract(opened.call);
-  if (opening.empty()) {
+  const auto opening = take_open(opened.call);
+  if (!opening) {
     if (opened.stream) core_.streams().release(*opened.stream);  // its client has disconnected
     return;
   }
-  const Key key = opening.mapped();
+  const Key key = *opening;
   if (!opened.stream) return notify_(key.client, Completed{key.number, opened.stream.error()});
   if (entries_.contains(key)) {
     core_.streams().release(*opened.stream);
@@ -315,10 +329,11 @@ void StreamBroker::disconnect(ClientId client) {
   });
   unprivileged_.erase(client);
   listener_quota_.remove(client, listener_quota_.usage(client));
-  std::erase_if(opening_, [&](const auto& entry) {
-    if (entry.second.client == client) core_.streams().cancel(entry.first);
-    return entry.second.client == client;
-  });
+  for (auto it = opening_by_key_.lower_bound({Key{client, 0}, 0});
+       it != opening_by_key_.end() && it->first.client == client;) {
+    const std::uint64_t call = (it++)->first.number;
+    cancel_open(client, call);
+  }
   const auto last = entries_.lower_bound({client + 1, 0});
   for (auto it = entries_.lower_bound({client, 0}); it != last;) remove((it++)->second);
 }

@@ -3,6 +3,7 @@
 #pragma once
 #include <functional>
 #include <list>
+#include <set>
 
 #include "api/broker/protocol.h"
 #include "base/per_peer_quota.h"
@@ -62,6 +63,8 @@ class StreamBroker {
   bool apply(Entry& entry, const StreamWrite& write);
   bool apply(Entry& entry, const StreamConsumed& consumed);
   bool apply(Entry& entry, const StreamClose& close);
+  std::optional<std::uint64_t> find_open(const Key& key) const;
+  std::optional<Key> take_open(std::uint64_t core_call);
   void handle_opened(const node::StreamOpened& opened);
   void handle_incoming(const node::StreamIncoming& incoming);
   std::optional<Key> choose_listener(const std::string& channel);
@@ -84,7 +87,8 @@ class StreamBroker {
   std::set<ClientId> unprivileged_;
   PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
   std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
-  std::map<Key, Entry> entries_;          // bounded by the core
+  std::set<std::pair<Key, std::uint64_t>> opening_by_key_;  // a faulty client may repeat a key
+  std::map<Key, Entry> entries_;                            // bounded by the core
   std::map<node::StreamId, Key> keys_;
   PerPeerQuota<ClientId> unconsumed_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};
   std::size_t backlog_cost_ = 0;
