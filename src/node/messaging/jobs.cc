@@ -31,17 +31,11 @@ void prefer(auto& items, const auto& predicate) {
 
 // --- Credit
 
-bool MessageSender::grants_credit(const Id& peer) const {
-  // Compatibility with 0.3.
-  const Session* session = find(peer);
-  return !session || !session->is_ready() || session->hello.negotiated().is_current();
-}
-
 // Returns what is left of the consumer's credit. One that has not granted any yet gets one job,
 // which makes it do so.
 JobCredit MessageSender::unused_credit(const Flow& flow) {
   JobCredit credit{1, 1};
-  if (!grants_credit(flow.peer)) credit.limit = kFixedJobWindow;
+  if (runs_previous_release(flow.peer)) credit.limit = kFixedJobWindow;
   if (const auto it = durable_flows_.find(flow); it != durable_flows_.end())
     credit = it->second.credit.value_or(credit);
   const auto* records = table_.find_flow(flow.peer, flow.key);
@@ -148,7 +142,7 @@ void MessageSender::track_durable(Instant now, Record& record) {
   if (record.is_to_any()) recall_at_ = recall_at_.value_or(now + kRecallDelay);
   if (!std::exchange(record.reports_acceptance, false)) return;
   // A named peer's messages are sent regardless of its credit, which only paces their outbox.
-  const bool is_known = state.credit || !grants_credit(flow.peer);
+  const bool is_known = state.credit || runs_previous_release(flow.peer);
   if (record.is_to_any() || (is_known && unused_credit(flow).limit > 0)) {
     emit(DurableAccepted{record.call});
   } else {
@@ -164,7 +158,7 @@ std::size_t MessageSender::idle_capacity(Instant now, const Record& job) {
   Consumers consumers = subscriptions_.candidates(now, job.peer_text, job.key());
   std::erase_if(consumers, [&](const auto& node) {
     // Compatibility with 0.3: such a consumer cannot take a job with headers, however idle it is.
-    return node.has_clock_conflict || (!job.headers.empty() && !grants_credit(node.id));
+    return node.has_clock_conflict || (!job.headers.empty() && runs_previous_release(node.id));
   });
   prefer_healthy(now, job, consumers);
   std::size_t capacity = 0;
@@ -184,7 +178,7 @@ void MessageSender::recall_jobs(Instant now) {
   for (auto it = table_.all().rbegin(); it != table_.all().rend(); ++it) {
     const auto& [id, job] = *it;
     if (!job.durable || !job.is_to_any() || job.state != State::kSent) continue;
-    if (job.was_delivered || !grants_credit(job.peer)) continue;
+    if (job.was_delivered || runs_previous_release(job.peer)) continue;
     const auto [capacity, is_new] = capacities.try_emplace({job.peer_text, job.channel});
     if (is_new) capacity->second = idle_capacity(now, job);
     if (capacity->second > 0 && recall(now, *table_.find(id))) --capacity->second;
@@ -235,7 +229,7 @@ bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlo
   const auto backlog = table_.of_flow(*records);
   update_progress(now, *backlog.front(), state.progress);
   for (Record* record : backlog) {
-    const bool expects_reports = record->is_to_any() && grants_credit(flow.peer);
+    const bool expects_reports = record->is_to_any() && !runs_previous_release(flow.peer);
     const Instant since = record->reported_at.value_or(state.progress.last_progress);
     if (!record->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
       continue;

@@ -186,8 +186,7 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
   // chosen and ruled out over and over while the others are busy.
   const auto too_old =
       record.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
-        const Session* session = find(node.id);
-        return session && session->is_ready() && !session->hello.negotiated().is_current();
+        return runs_previous_release(node.id);
       });
   if (candidates.empty() && too_old > 0 && record.rejected_by.empty())
     record.rejection = headers_unsupported_error("every listener");
@@ -297,6 +296,13 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
   record.rejection.reset();
   table_.set_state(record, State::kSent);
   return {};
+}
+
+// Compatibility with 0.3: such a peer cannot receive headers, and neither grants credit nor reports
+// on its jobs. Returns false until the peer's HELLO has shown its version.
+bool MessageSender::runs_previous_release(const Id& peer) const {
+  const Session* session = find(peer);
+  return session && session->is_ready() && !session->hello.negotiated().is_current();
 }
 
 // Compatibility with 0.3: fails the messages that have headers. Returns false if others remain.

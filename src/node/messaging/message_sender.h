@@ -119,6 +119,7 @@ class MessageSender : Component {
   void queue_reply(Instant now, Record& record);
   void enqueue(Instant now, Record& record, const Id& peer);
   Result<void, Channels::SendError> transmit(Instant now, Record& record);
+  bool runs_previous_release(const Id& peer) const;
   bool remove_unsupported(Instant now, Record& record);
   void send_to_self(Instant now, Record& record);
   Channels* channels_for(Session& session, const Record& record);
@@ -142,7 +143,6 @@ class MessageSender : Component {
   void report(const Outgoing& batch, const Error& reason, Fate fate);
   void erase(Record& record);
 
-  bool grants_credit(const Id& peer) const;
   JobCredit unused_credit(const Flow& flow);
   void handle_credit_change(Instant now, const Flow& flow);
   void pause_consumer(Instant now, const Record& record);
