@@ -22,7 +22,7 @@ Outcome outcome_of(const wire::Reply& reply) {
   using Code = wire::ReplyCode;
   if (reply.code == Code::kOk) return Outcome::kHandled;
   if (reply.code != Code::kFailed) return Outcome::kDeclined;
-  return reply.application_code == 0 && reply.data.empty() ? Outcome::kFailed : Outcome::kRejected;
+  return reply.is_handler_failure() ? Outcome::kFailed : Outcome::kRejected;
 }
 
 std::size_t delivery_cost(const node::IncomingRecord& record) {

@@ -204,16 +204,13 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
     return true;
   }
   if (record.durable && !apply_credit(now, record, candidates)) return true;
-  std::vector<Selector<Id>::Candidate> ranked;
-  for (const auto& node : candidates) {
-    auto& candidate = ranked.emplace_back(subscriptions_.assess(now, node));
-    const Session* session = find(node.id);
-    candidate.penalty =
-        record.needs_ready_peer && node.id != self_.id && !(session && session->is_ready());
-    if (const auto* flow = table_.find_flow(node.id, key))
-      candidate.load = flow->queued.size() + flow->sent.size();
-  }
-  const Id best = ranked[subscriptions_.selector().choose(now, key, ranked)].member;
+  const Id best = subscriptions_.choose(now, key, candidates, [&](Selector<Id>::Candidate& node) {
+    const Session* session = find(node.member);
+    node.penalty =
+        record.needs_ready_peer && node.member != self_.id && !(session && session->is_ready());
+    if (const auto* flow = table_.find_flow(node.member, key))
+      node.load = flow->queued.size() + flow->sent.size();
+  });
   if (best != self_.id) opener_->ensure_session(now, best);
   enqueue(now, record, best);
   return true;

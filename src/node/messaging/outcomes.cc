@@ -53,12 +53,8 @@ void MessageSender::count_answer(Instant now, const Record& record) {
 // Fails a record through the fault of its listener.
 void MessageSender::fail_listener(Instant now, Record& record, const Error& reason) {
   // A durable message that has failed before is more likely at fault than its listener.
-  if (record.is_to_any() && record.durable.deliveries == 0) {
-    subscriptions_.selector().handle_failure(
-        now, record.key(), record.peer, reason.code,
-        subscriptions_.candidates(now, record.peer_text, record.key()),
-        &ChannelDirectory::Listener::id);
-  }
+  if (record.is_to_any() && record.durable.deliveries == 0)
+    subscriptions_.report_failure(now, record.peer_text, record.key(), record.peer, reason.code);
   fail(record, reason);
 }
 
@@ -151,8 +147,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
                         reply.data.empty() ? "the request handler on " + name + " failed"
                                            : printable(as_string_view(reply.data)),
                         "", reply.application_code};
-      if (reply.application_code == 0 && reply.data.empty())
-        return fail_listener(now, *record, error);
+      if (reply.is_handler_failure()) return fail_listener(now, *record, error);
       count_answer(now, *record);
       return fail(*record, error);
     }

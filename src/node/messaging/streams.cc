@@ -104,9 +104,7 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
     // with each further attempt, so only the first refusal is counted.
     if (avoided.size() == 1) {
       const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
-      subscriptions_.selector().handle_failure(now, key, *avoided.begin(), Errc::kRefused,
-                                               subscriptions_.candidates(now, peer, key),
-                                               &ChannelDirectory::Listener::id);
+      subscriptions_.report_failure(now, peer, key, *avoided.begin(), Errc::kRefused);
     }
     pending.search = ListenerSearch{std::move(avoided)};
   }
@@ -187,13 +185,11 @@ std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending
     return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
   });
   if (candidates.empty()) return std::nullopt;
-  std::vector<Selector<Id>::Candidate> ranked;
-  for (const auto& node : candidates) {
-    const int timeouts = search.timeouts.contains(node.id) ? search.timeouts.at(node.id) : 0;
-    ranked.emplace_back(subscriptions_.assess(now, node)).penalty =
-        2 * timeouts + (search.avoided.contains(node.id) ? 1 : 0);
-  }
-  return ranked[subscriptions_.selector().choose(now, key, ranked)].member;
+  return subscriptions_.choose(now, key, candidates, [&](Selector<Id>::Candidate& node) {
+    const int timeouts =
+        search.timeouts.contains(node.member) ? search.timeouts.at(node.member) : 0;
+    node.penalty = 2 * timeouts + (search.avoided.contains(node.member) ? 1 : 0);
+  });
 }
 
 // Chooses a listener, or replaces one that has not responded. Returns an error to give up.

@@ -127,6 +127,12 @@ Selector<Id>::Candidate Subscriptions::assess(Instant now,
   return {.member = node.id, .liveness = liveness(now, node.id), .is_suspect = node.is_suspect};
 }
 
+void Subscriptions::report_failure(Instant now, std::string_view target, const KcpStreamKey& key,
+                                   const Id& node, Errc code) {
+  selector_.handle_failure(now, key, node, code, candidates(now, target, key),
+                           &ChannelDirectory::Listener::id);
+}
+
 void Subscriptions::report_silence(Instant now, const Id& node, Instant since) {
   const Session* session = find(node);
   if (node == self_.id || (session && session->last_activity() > since)) return;

@@ -46,8 +46,19 @@ class Subscriptions : Component {
   // Returns the consumers that have the tag of `target`, if it has one, and are not gone.
   std::vector<ChannelDirectory::Listener> candidates(Instant now, std::string_view target,
                                                      const KcpStreamKey& key) const;
-  // Returns what is known about the node's health. The caller adds what concerns its own call.
+  // Returns what is known about the node's health.
   Selector<Id>::Candidate assess(Instant now, const ChannelDirectory::Listener& node) const;
+  // Returns the best of `nodes`, which must not be empty. `adjust(candidate)` adds what concerns
+  // the caller's own call to the result of assess().
+  Id choose(Instant now, const KcpStreamKey& key,
+            const std::vector<ChannelDirectory::Listener>& nodes, const auto& adjust) {
+    std::vector<Selector<Id>::Candidate> ranked;
+    for (const auto& node : nodes) adjust(ranked.emplace_back(assess(now, node)));
+    return ranked[selector_.choose(now, key, ranked)].member;
+  }
+  // Counts a failure of the node's handler for `key`, which may eject it.
+  void report_failure(Instant now, std::string_view target, const KcpStreamKey& key, const Id& node,
+                      Errc code);
   Selector<Id>& selector() { return selector_; }
   // Makes calls of all kinds avoid a node that has not responded, unless it has sent anything else.
   void report_silence(Instant now, const Id& node, Instant since);

@@ -128,6 +128,12 @@ struct Reply {
   ConstBytes data = {};  // after kFailed, a text, which is cut to kErrorTextBytesMax
   std::uint32_t application_code = 0;
   std::string_view headers = {};  // only after kOk
+
+  // True if the handler failed without giving a code or a text, as after an exception. Any other
+  // error is a deliberate answer, which shows that the handler works.
+  bool is_handler_failure() const {
+    return code == ReplyCode::kFailed && application_code == 0 && data.empty();
+  }
 };
 ByteVector encode_reply(const Reply& reply);
 // Anything invalid counts as kFailed.
