@@ -292,7 +292,8 @@ Subscription Node::on_request(std::string_view channel,
 Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::string_view channel,
                                                 std::chrono::nanoseconds timeout) {
   return start_call<Stream>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->client().open_stream(peer, channel, timeout, std::move(done), {}, token);
+    impl_->client().open_stream(peer, channel, timeout, std::move(done),
+                                api::StreamTable::Use::kApplication, {}, token);
   });
 }
 

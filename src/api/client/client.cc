@@ -229,16 +229,17 @@ Subscription Client::confirm(Subscription subscription) {
 
 std::uint64_t Client::open_stream(std::string_view peer, std::string_view channel,
                                   Nanoseconds timeout, ResultCallback<Stream> done,
-                                  const std::set<Id>& avoided, const CancelToken& token) {
+                                  StreamTable::Use use, const std::set<Id>& avoided,
+                                  const CancelToken& token) {
   const std::string name(channel);
   std::string ids;
   for (const Id& id : avoided) ids += id.text();
   return start(
       {0, broker::Call::Kind::kOpenStream, std::string(peer), name, timeout,
        broker::make_payload(to_vector(bytes_of(ids)))},
-      [streams = streams_, name, done = std::move(done)](const broker::Completed& result) {
+      [streams = streams_, name, use, done = std::move(done)](const broker::Completed& result) {
         if (result.error) return done(Fail(*result.error));
-        done(streams->adopt(result.call, {result.peer, {}, {}, {}}, name, result.early_bytes));
+        done(streams->adopt(result.call, {result.peer, {}, {}, {}}, name, result.early_bytes, use));
       },
       token);
 }

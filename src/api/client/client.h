@@ -58,8 +58,8 @@ class Client {
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);
   // Returns the call's number, as start() does.
   std::uint64_t open_stream(std::string_view peer, std::string_view channel, Nanoseconds timeout,
-                            ResultCallback<Stream> done, const std::set<Id>& avoided,
-                            const CancelToken& token = {});
+                            ResultCallback<Stream> done, StreamTable::Use use,
+                            const std::set<Id>& avoided, const CancelToken& token = {});
   // See Node::flush() and Node::drain().
   void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
   void drain(Instant deadline, const ResultCallback<void>& done, const CancelToken& token);

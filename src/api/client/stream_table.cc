@@ -34,7 +34,7 @@ struct StreamTable::State {
   std::uint64_t number = 0;
   PeerIdentity peer;
   std::function<void()> waker;
-  bool is_socket = false;  // see set_waker()
+  bool is_socket = false;  // see Use
   bool is_closed = false;  // no further commands may be sent
   bool is_reset = false;   // by the application, which therefore knows of any loss
   bool is_error_seen = false;
@@ -93,11 +93,12 @@ void StreamTable::stop_listening() {
 }
 
 Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
-                          std::uint64_t early_bytes) {
+                          std::uint64_t early_bytes, Use use) {
   const auto state = std::make_shared<State>();
   state->number = number;
   state->peer = peer;
   state->out.bytes = early_bytes;
+  state->is_socket = use == Use::kSocket;
   Stream stream(std::shared_ptr<StreamHandle>(
       new StreamHandle{shared_from_this(), state, peer.id, std::move(channel)}));
   const Guard lock(mutex_);

@@ -16,6 +16,9 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   struct State;
   enum class Direction : std::uint8_t { kRead, kWrite };
   enum class Thread : std::uint8_t { kHandler, kIo };
+  // A stream that stands in for a socket is left out of Losses, unless the node's close() cuts off
+  // its writes. The application never sees the stream, and learns of an abort from the socket.
+  enum class Use : std::uint8_t { kApplication, kSocket };
   // Counts of streams.
   struct Losses {
     std::size_t undelivered = 0;  // since the last take_failure()
@@ -39,8 +42,8 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   std::size_t unacknowledged(const State& stream) const;
   std::size_t size() const;
   bool in_handler() const { return executor_->in_handler(); }
-  // For a stream that stands in for a socket, whose user learns of aborts from that socket. `waker`
-  // is called after every change, on any thread and under the mutex, until it is replaced.
+  // For a stream that stands in for a socket, which it marks as Use::kSocket if adopt() has not.
+  // `waker` is called after every change, on any thread and under the mutex, until it is replaced.
   void set_waker(State& stream, std::function<void()> waker);
   struct Status {
     std::optional<Error> error;       // of either direction
@@ -68,7 +71,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
 
   // Returns the first handle of a stream that the Broker has opened.
   Stream adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
-               std::uint64_t early_bytes = 0);
+               std::uint64_t early_bytes = 0, Use use = Use::kApplication);
   void handle(broker::StreamNotification notification);
   // Fails all streams. kClosed is permanent.
   void abort(const Error& reason);

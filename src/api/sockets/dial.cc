@@ -67,13 +67,12 @@ void Dial::advance() {
 
 void Dial::open() {
   const auto opened = [&loop = loop_, weak = std::weak_ptr(self_)](Result<Stream, Error> result) {
-    if (result) StreamConnection::mark_as_socket(*result);
     loop.post_unbounded([weak, stream = std::move(result)] {
       if (const auto self = weak.lock()) (*self)->handle_opened(stream);
     });
   };
   open_call_ = client_.open_stream(to_.peer, wire::port_channel(to_.port), deadline_ - io::now(),
-                                   opened, refused_by_);
+                                   opened, StreamTable::Use::kSocket, refused_by_);
   send_early_data(0);
 }
 

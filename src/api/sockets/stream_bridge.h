@@ -13,10 +13,6 @@ class StreamConnection final : public bridge::Connection {
  public:
   StreamConnection(io::EventLoop& loop, Stream stream);
   ~StreamConnection() override;
-  // Any thread. Keeps close() from counting a stream that is dropped before it has a connection.
-  static void mark_as_socket(const Stream& stream) {
-    stream.impl_->table->set_waker(*stream.impl_->state, nullptr);
-  }
 
   IoResult read(Bytes out) override;
   IoResult write(ConstBytes bytes) override;
