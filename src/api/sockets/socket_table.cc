@@ -8,6 +8,7 @@
 #include "api/sockets/port_forwarder.h"
 #include "api/sockets/port_service.h"
 #include "base/peer_spec.h"
+#include "base/per_peer_quota.h"
 #include "base/token_bucket.h"
 #include "io/linux/private_socket.h"
 #include "io/system_error.h"
@@ -101,19 +102,19 @@ class SocketTable final : public Backend::Dependent {
   void close() override;
 
  private:
-  // Each dial and connection holds a copy, so its use count is their number for one target.
-  using TargetToken = std::shared_ptr<const bool>;
+  using Target = std::pair<std::string, std::uint16_t>;  // the peer and the port
   struct PendingDial {
     DialCallback done;
-    TargetToken target;
+    Target target;
     std::optional<Dial> dial;
   };
 
   Result<NewEntry, Error> add_entry();
   Result<void, Error> answer_whois(Entry& entry);
   SocketPath path_of(const std::shared_ptr<Entry>& entry) const;
+  DialCallback end_dial(std::uint64_t id);
   Result<Socket, Error> attach_socket(std::uint64_t id, std::unique_ptr<StreamConnection> stream,
-                                      const TargetToken& target);
+                                      const Target& target);
   bool is_flushed() const;
 
   const std::shared_ptr<Executor> executor_;
@@ -122,7 +123,7 @@ class SocketTable final : public Backend::Dependent {
   std::list<std::shared_ptr<Entry>> entries_;  // subscriptions hold weak pointers
   std::unique_ptr<io::TcpListener> loopback_;
   std::uint64_t next_id_ = 1;
-  std::map<std::pair<std::string, std::uint16_t>, TargetToken> targets_;
+  PerPeerQuota<Target> connections_{{.total = SIZE_MAX, .per_owner = SIZE_MAX}};  // both below
   std::map<std::uint64_t, PendingDial> dials_;
   std::map<std::uint64_t, StreamBridge> bridges_;
   bool is_closed_ = false;
@@ -249,30 +250,36 @@ std::optional<PeerIdentity> SocketTable::identity(std::string_view address) cons
 void SocketTable::dial(PeerPort to, Nanoseconds timeout, DialCallback done,
                        const CancelToken& token) {
   const std::uint64_t id = next_id_++;
-  if (!token->on_cancel([this, id] { dials_.erase(id); })) return;
-  if (targets_.size() > 2 * (dials_.size() + bridges_.size()))
-    std::erase_if(targets_, [](const auto& entry) { return entry.second.use_count() == 1; });
-  const TargetToken& target =
-      targets_.try_emplace({to.peer, to.port}, std::make_shared<bool>()).first->second;
-  const auto count = static_cast<std::size_t>(target.use_count() - 1);
+  if (!token->on_cancel([this, id] { end_dial(id); })) return;
+  const Target target{to.peer, to.port};
+  const std::size_t count = connections_.usage(target);
   if (!has_descriptor_share(count, count, dials_.size()))
     return done(Fail(descriptor_limit_error(count)));
   PendingDial& pending = dials_[id];
   pending.done = std::move(done);
   pending.target = target;
-  pending.dial.emplace(loop_, client_, std::move(to), timeout, [this, id](Dial::Outcome stream) {
-    const TargetToken held = dials_.at(id).target;
-    const DialCallback finish = std::move(dials_.extract(id).mapped().done);
-    if (!stream) return finish(Fail(stream.error()));
-    finish(attach_socket(id, *std::move(stream), held));
-  });
+  connections_.add(target);
+  pending.dial.emplace(loop_, client_, std::move(to), timeout,
+                       [this, id, target](Dial::Outcome stream) {
+                         const DialCallback finish = end_dial(id);
+                         if (!stream) return finish(Fail(stream.error()));
+                         finish(attach_socket(id, *std::move(stream), target));
+                       });
+}
+
+// Returns the dial's callback, which is empty if the dial has already ended.
+DialCallback SocketTable::end_dial(std::uint64_t id) {
+  const auto entry = dials_.extract(id);
+  if (entry.empty()) return nullptr;
+  connections_.remove(entry.mapped().target);
+  return std::move(entry.mapped().done);
 }
 
 // A pair of TCP sockets, because a Unix socket cannot be reset. Other users can connect to the
 // listener too, so only the connection from `near` is kept.
 Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
                                                  std::unique_ptr<StreamConnection> stream,
-                                                 const TargetToken& target) {
+                                                 const Target& target) {
   constexpr int kAcceptsMax = 1024;              // exceeds the backlog
   constexpr Nanoseconds kHandshakeTimeout = 1s;  // it normally ends within connect()
   const auto failure = [](int error) {
@@ -292,9 +299,14 @@ Result<Socket, Error> SocketTable::attach_socket(std::uint64_t id,
     if (!far && far.error() == io::TcpListener::AcceptError::kExhausted) return failure(errno);
     if (!far || far->peer() != near->local()) continue;
     const Id peer = stream->peer();
-    bridges_.try_emplace(
-        id, loop_, std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
-        std::move(stream), [this, id, target](const auto&) { bridges_.erase(id); });
+    connections_.add(target);
+    const auto on_closed = [this, id, target](const std::optional<Error>&) {
+      connections_.remove(target);
+      bridges_.erase(id);
+    };
+    bridges_.try_emplace(id, loop_,
+                         std::make_unique<bridge::SocketConnection>(loop_, *std::move(far)),
+                         std::move(stream), on_closed);
     bridge::limit_buffers(*near);
     return Socket(to_socket(near->release()).release(), peer);
   }
@@ -333,6 +345,7 @@ void SocketTable::close() {
     }
     entries_.clear();
     bridges_.clear();
+    connections_.clear();
     loopback_.reset();
     for (const auto& [id, pending] : std::exchange(dials_, {}))
       pending.done(Fail(node_closed_error()));
