@@ -1,5 +1,6 @@
 #include "api/broker/stream_broker.h"
 
+#include "proto/wire/files_channel.h"
 #include "proto/wire/port_stream.h"
 
 namespace ginnel::broker {
@@ -122,7 +123,7 @@ std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string
   if (port && !std::ranges::all_of(candidates, is_other)) std::erase_if(candidates, is_other);
   if (candidates.empty()) return std::nullopt;
   // Receivers of files are not interchangeable: a resumed transfer must find its partial file.
-  if (channel == "ginnel.files") return candidates.front().member;
+  if (channel == wire::kFilesChannel) return candidates.front().member;
   return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
       .member;
 }

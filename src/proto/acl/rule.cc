@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "proto/wire/fields.h"
+#include "proto/wire/files_channel.h"
 #include "proto/wire/kcp_stream.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/port_stream.h"
@@ -25,8 +26,6 @@ constexpr NamedKind kNamedKinds[] = {{Service::Kind::kChannel, "channel/", wire:
                                      {Service::Kind::kKvRead, "kv-read/", kSelectorBytesMax}};
 
 constexpr std::uint16_t kLastPort = 65'535;
-// A reserved stream channel.
-constexpr std::string_view kFilesChannel = "ginnel.files";
 
 template <class Number>
 std::optional<Number> parse_number(std::string_view text) {
@@ -149,7 +148,7 @@ Service Service::messages(std::string_view name) {
 }
 
 Service Service::stream(std::string_view name) {
-  if (name == kFilesChannel) return {Kind::kFiles};
+  if (name == wire::kFilesChannel) return {Kind::kFiles};
   const auto channel = wire::PortChannel::parse(name);
   return channel ? ip(kTcp, channel->port) : messages(name);
 }

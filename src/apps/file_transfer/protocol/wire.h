@@ -8,13 +8,14 @@
 
 #include "base/writer.h"
 #include "crypto/sha256.h"
+#include "proto/wire/files_channel.h"
 #include "proto/wire/framed_reader.h"
 
 namespace ginnel::file_transfer {
 
 using wire::Drop;
 
-inline constexpr std::string_view kChannel = "ginnel.files";
+inline constexpr std::string_view kChannel = wire::kFilesChannel;
 inline constexpr std::uint8_t kProtocolVersion = 1;
 
 enum class Type : std::uint8_t {
