@@ -100,19 +100,19 @@ TEST_F(OnDemand, FindsAPeerByNameIdAddressOrChannel) {
 }
 
 TEST_F(OnDemand, FindsAConsumerByTag) {
-  const Host stranger = add("stranger");
-  stranger->node->receiver().subscribe("web");
+  const Host untagged = add("untagged");
+  untagged->node->receiver().subscribe("web");
   const InviteOptions options{.tags = {{"role", "web"}}};
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
   const std::string token = hub_->node->admin().invite(wire_.now(), options).value();
   identity.chain = join(token, identity, "web").value().chain;
-  const Host web = start(stranger->config, std::move(identity), next_endpoint(), 5);
+  const Host web = start(untagged->config, std::move(identity), next_endpoint(), 5);
   web->node->receiver().subscribe("web");
   const Host caller = add("caller");
   ASSERT_FALSE(knows(caller, web));
   for (int i = 0; i < 4; ++i) EXPECT_TRUE(delivers(caller, "@any:role=web", web));
   EXPECT_FALSE(delivers(caller, "@any:role=db", web));
-  EXPECT_TRUE(stranger->messages.empty());
+  EXPECT_TRUE(untagged->messages.empty());
 }
 
 TEST_F(OnDemand, FirstContactCostsOneMoreRoundTrip) {
