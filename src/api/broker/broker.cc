@@ -103,8 +103,9 @@ void Broker::disconnect(Instant now, ClientId id) {
   watches_.disconnect(id);
 }
 
-// Evicts, because a receiver that never reads would otherwise let successive runs of one program
-// fill the node permanently.
+// The messages of a program that has exited stay queued. If their receiver never reads, successive
+// runs of that program would fill the node permanently, so such batches are evicted when space runs
+// out.
 bool Broker::reserve(std::size_t cost, std::size_t limit) {
   while (unsettled_bytes_ + cost > limit) {
     if (orphaned_batches_.empty()) return false;

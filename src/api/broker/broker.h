@@ -1,7 +1,12 @@
 // Executes the commands of library clients on a node, and routes its events back to them. An
 // embedded node has one client, and the daemon has one per attached program.
 //
-// Sans-I/O; runs on the node's thread. It never waits for a client.
+// Clients are separate processes that may be slow, faulty or killed. The Broker therefore never
+// waits for one, and bounds what it holds for them. A client can name only its own calls,
+// deliveries and streams. When it disconnects, the senders of its open deliveries are told, and the
+// messages that it has sent stay queued.
+//
+// Sans-I/O; runs on the node's thread.
 #pragma once
 #include <functional>
 

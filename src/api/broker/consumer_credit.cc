@@ -46,6 +46,8 @@ void Distributor::keep_usable(Instant now, const node::Flow& flow,
 // Leaves the consumers that may get the job. Returns false if it must be refused.
 bool Distributor::narrow_for_job(Instant now, const node::IncomingRecord& job,
                                  std::vector<Subscriber*>& consumers) const {
+  // A message to this node by name needs every consumer, so one that is stuck would hold it
+  // forever. A job needs only one, and goes to the one that is expected to start it first.
   if (!job.is_to_any())
     return std::ranges::none_of(consumers, [&](const auto* each) { return is_stuck(*each); });
   keep_usable(now, job.flow, consumers);
@@ -108,6 +110,7 @@ void Distributor::abandon_job(Instant now, ClientId client, std::uint64_t delive
   OpenRecord& open = *held.open;
   forget_job(now, client, delivery, open.record);
   if (!std::exchange(open.needs_ack, false)) return;
+  // The outbox counts a delivery only if it knows that the handler has started.
   if (open.has_started) core_.receiver().announce(open.record);
   core_.receiver().reject(open.record, code);
   if (!open.has_started)
@@ -153,6 +156,7 @@ void Distributor::recall(const node::JobRecalled& request) {
   const OpenDelivery& held = clients_.at(job->second).deliveries.at(job->first.second);
   OpenRecord& open = *held.open;
   if (!open.record.is_to_any() || std::exchange(open.is_recalled, true)) return;
+  // If the handler has already started, the producer must learn that, or it would keep recalling.
   open.record.durable.is_tracked = true;
   notify_(job->second, Recall{held.subscription, request.from, job->first.second});
 }
@@ -197,9 +201,12 @@ node::JobCredit Distributor::credit_of(Instant now, const node::Flow& flow, cons
     prefetch += prefetch_of(consumer);
   }
   const std::size_t own = state.jobs.size();
+  // Credit counts all of a producer's unanswered jobs, so it includes those that are already here.
+  // Without a free slot, it is what the jobs of the other producers leave.
   const std::size_t slots = free > 0 ? own + free : total + own - std::min(open, total + own);
-  // A producer may queue its share behind the jobs of others, or one that has occupied all slots
-  // would refill each of them forever. The program serves its producers in turn.
+  // If only free slots gave credit, a producer that has occupied all slots would refill each of
+  // them forever. Each producer may therefore queue its share behind the jobs of others, and the
+  // program serves its producers in turn.
   const auto share = [&](std::size_t count) { return (count + producers - 1) / producers; };
   return {capped(slots), capped(std::max(slots, share(total)) + share(prefetch))};
 }

@@ -196,7 +196,9 @@ Distributor::Subscriber* Distributor::choose_responder(Instant now,
   return responders[selector_.choose(now, flow.key, candidates)];
 }
 
-// Applies the rules of MessageSender::fail_listener() to the programs of this node.
+// A sender sees only this node. If one of several programs here fails each call, the answers of the
+// others hide that from the sender, so this node must eject the program itself. As in
+// MessageSender::fail_listener(), a durable message that has failed before does not count.
 void Distributor::count_outcome(Instant now, const Subscriber& responder,
                                 const node::IncomingRecord& record, Outcome outcome) {
   if (responder.is_observer || (!record.is_request() && !record.is_to_any())) return;
@@ -239,6 +241,8 @@ void Distributor::distribute(Instant now, node::IncomingRecord record,
                              const Subscribers& subscribers) {
   const auto& [consumers, observers] = subscribers;
   const bool is_published = record.is_transient && !record.is_call();
+  // Only observers are subscribed, and no consumer is expected. They confirm the message, or its
+  // sender would wait for Config::retain and then report it as undelivered.
   if (consumers.empty() && !is_published && !core_.receiver().needs_consumer(record)) {
     return deliver(now, {.record = record, .window = observer_window(record.flow), .is_lent = true},
                    observers);
@@ -252,6 +256,7 @@ void Distributor::distribute(Instant now, node::IncomingRecord record,
   }
   if (consumers.empty() && is_published) return core_.receiver().acknowledge(record);
   if (consumers.empty()) return core_.receiver().set_aside(now, std::move(record));
+  // The consumers get the whole record, including the messages that earlier observers have seen.
   if (record.observed != record.kAll) record.observed = 0;
   auto candidates = consumers;
   if (record.durable && !narrow_for_job(now, record, candidates))
@@ -290,6 +295,8 @@ void Distributor::deliver(Instant now, OpenRecord next,
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
     return true;
   });
+  // resume() takes a record only if some subscription has space, but that need not be the one that
+  // was chosen for it. Copies and datagrams are not flow-controlled at all.
   if (recipients.empty()) {
     if (open->is_lent) return core_.receiver().set_aside(now, record);
     if (open->needs_ack && record.is_call())
@@ -372,6 +379,8 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   if (needs_all && open.is_incomplete && open.result.outcome == Outcome::kHandled)
     open.result.outcome = Outcome::kAborted;
   open.result.handled = std::max(open.result.handled, command.handled);
+  // For an ordinary message, the first program that has finished with it decides the outcome.
+  // Waiting for the others would let one suspended process block the sender.
   const bool is_program_done = !needs_all && open.result.outcome >= Outcome::kHandled &&
                                std::ranges::count(open.pending, client) == 0;
   if ((is_program_done || open.pending.empty()) && std::exchange(open.needs_ack, false))
@@ -429,6 +438,8 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
   if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
   if (open.is_canceled || (rest.is_call() && *rest.deadline <= now)) return;  // nobody waits
   if (open.is_recalled) return receiver.reject(rest, Code::kReturned);
+  // The subscription has ended without handling the record. Requests have no order, and a draining
+  // flow has delivered nothing since, so the next subscriber can have it.
   if (rest.is_request() || flows_.at(open.window).is_draining)
     return receiver.put_back(now, std::move(rest));
   receiver.reject(rest, Code::kNoSubscriber);  // later messages may have been handled

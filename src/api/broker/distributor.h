@@ -2,6 +2,10 @@
 // a message to `@any`, goes to one consumer. Keeps the record until they have settled it, and then
 // tells the node.
 //
+// Guarantees: the sender gets at most one final response for a record, however many subscriptions
+// have it. An ordinary message is confirmed once one program has handled it, and a durable message
+// once all of its recipients have. A subscription that falls behind is told how much it has missed.
+//
 // The fastest consumer sets the rate. While none has window space for a flow, its records stay in
 // their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
 // no consumer is expected is an ordinary message *lent* to them: they confirm it, and the node
@@ -59,6 +63,7 @@ class Distributor {
   struct Subscribers {
     std::vector<Subscriber*> consumers, observers;
   };
+  // A record that was taken from the node. Its OpenDeliveries, one per subscription, share it.
   struct OpenRecord {
     node::IncomingRecord record;
     node::Flow window = record.flow;     // observers and datagrams have their own

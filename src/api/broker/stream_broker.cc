@@ -81,6 +81,8 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
   }
   const Key key = *opening;
   if (!opened.stream) return notify_(key.client, Completed{key.number, opened.stream.error()});
+  // The stream takes the number of the call, and a faulty client may have used that for another
+  // one.
   if (entries_.contains(key)) {
     core_.streams().release(*opened.stream);
     const Error error{Errc::kUsage, "the number of the call is in use", ""};
@@ -122,7 +124,8 @@ std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string
   const auto is_other = [&](const auto& one) { return unprivileged_.contains(one.member.client); };
   if (port && !std::ranges::all_of(candidates, is_other)) std::erase_if(candidates, is_other);
   if (candidates.empty()) return std::nullopt;
-  // Receivers of files are not interchangeable: a resumed transfer must find its partial file.
+  // Receivers of files are not interchangeable: a resumed transfer must find its partial file, so
+  // the earliest listener gets all streams.
   if (channel == wire::kFilesChannel) return candidates.front().member;
   return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
       .member;
@@ -137,6 +140,9 @@ PeerIdentity StreamBroker::identity_of(const Id& peer) const {
           principal.owner};
 }
 
+// A server authorizes its caller by name, tags and owner, which can change while a connection is
+// open. No single event covers all such changes, so the identity is compared before data is
+// delivered.
 void StreamBroker::update_identity(Entry& entry) {
   if (entry.id.locally_initiated) return;
   PeerIdentity current = identity_of(entry.id.peer);

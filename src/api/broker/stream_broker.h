@@ -1,5 +1,9 @@
 // The Broker's byte streams. Moves data between the node's streams and their clients, within one
-// window in each direction. A stream can be reached only through the client that owns it.
+// window in each direction.
+//
+// Guarantees: a stream can be reached only through the client that owns it. A stream that its
+// client has finished and closed stays until the fate of its data is known, which StreamRemoved
+// then confirms. docs/design/ports.md explains which listener gets a connection to a port.
 #pragma once
 #include <functional>
 #include <list>

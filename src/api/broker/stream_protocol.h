@@ -31,7 +31,7 @@ inline constexpr std::size_t kAvoidedListenersMax = 64;
 
 // --- Commands
 
-// The earliest listener on a channel gets its incoming streams.
+// Several listeners on a channel take turns; see StreamBroker::choose_listener().
 struct StreamListen {
   std::uint64_t listener = 0;
   std::string channel;

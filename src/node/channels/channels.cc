@@ -10,7 +10,9 @@ namespace {
 
 using wire::FrameType;
 
-// A long list of locks is bulk data like any other.
+// Lock messages have a control stream of their own, so that a large transfer on the other one
+// cannot delay the renewal of a lock. A long list of locks is itself bulk data, and stays out of
+// it.
 std::uint32_t control_stream_for(wire::ControlType type, std::size_t bytes) {
   using enum wire::ControlType;
   const bool is_lease =
@@ -18,6 +20,8 @@ std::uint32_t control_stream_for(wire::ControlType type, std::size_t bytes) {
   return is_lease ? wire::kLeaseKcpStream : wire::kControlKcpStream;
 }
 
+// A dropped acknowledgment would make the sender wait for a message that was handled, so those have
+// no limit here. MessageReceiver::read() bounds them instead.
 std::size_t control_limit(std::uint32_t number, wire::ControlType type) {
   using enum wire::ControlType;
   if (number == wire::kLeaseKcpStream) return kLeaseWindowBytes;
@@ -128,7 +132,8 @@ Result<void, Channels::SendError> Channels::send(const KcpStreamKey& key, std::u
   const std::size_t body_size = prefix.size() + (payload ? payload->size() : 0);
   const std::size_t size = wire::kMessageHeaderBytes + body_size;
   if (size > kLargestMessageBytes) return Fail(SendError::kTooLarge);
-  // While a channel waits for a stream, the others pause. Otherwise none might ever become idle.
+  // A channel that finds all KCP streams in use takes over the first that becomes idle. While it
+  // waits, the other channels pause, or busy ones could keep their streams forever.
   KcpSendStream* kcp_stream = pool_of(key).awaits_idle ? nullptr : find_or_open_stream(key);
   if (!kcp_stream) return Fail(SendError::kTooManyStreams);
   invalidate_caches();

@@ -7,6 +7,10 @@
 //   channels.handle_outcome(now, outcome);          // from the path's loss detector
 //   while (auto event = channels.poll_event()) ...  // on MessageArrived, take("chat")
 //
+// Guarantees: the messages of a channel arrive whole, in order and at most once, and all of them
+// arrive unless the sender resets the stream or cancels them. An unread channel blocks no other,
+// as long as the peer's quota lasts. Frames of another incarnation of either node are dropped.
+//
 // Each (sender, kind, channel) has a unidirectional KCP stream owned by the sender. The two
 // control streams are exempt from the budget, since their ACKs are what frees it.
 // Sans-I/O; memory is bounded by the channel windows and the MemoryBudget.
@@ -357,6 +361,7 @@ class Channels {
   std::list<Event> events_;                // an empty deque would use more memory
   std::uint64_t last_taken_ = 0;
   std::size_t outstanding_ = 0;  // see outstanding_messages()
+  // Lets poll_frame() return at once. Whatever can produce a segment must call invalidate_caches().
   bool nothing_to_send_ = false;
   std::uint16_t frame_bytes_max_ = kSmallFrameBytes;  // existing segments keep their size
   std::uint16_t rtt_ms_ = 0;  // the path's minimum, as of the latest poll_frame()

@@ -38,6 +38,9 @@ Result<void, Channels::Drop> Channels::handle_data_segment(Instant now,
   }
   auto found = in_.find(number);
   if (found == in_.end()) {
+    // The stream is gone. The packets of a reset stream are acknowledged, so that they do not look
+    // like congestion. But if we have discarded the stream, acknowledging all of them would tell
+    // the writer that its data has arrived. Withholding the first missing segment prevents that.
     if (tombstones_ && tombstones_->streams.contains(number) &&
         tombstones_->streams.at(number) == segment.sn)
       return Fail(Drop::kRejected);
@@ -111,7 +114,9 @@ void Channels::admit_stream(const KcpStreamKey& key) {
   if (kcp_stream && !std::exchange(kcp_stream->is_admitted, true)) ++admitted_;
 }
 
-// Whether a new stream may start with this segment.
+// Whether a new stream may start with this segment. Beyond kIncomingMax, the slots are for replies
+// and `kv`, which a stalled application may need in order to go on. Only a stream's first segment
+// shows its kind.
 bool Channels::has_room_for(const kcp::Segment& first) const {
   const std::size_t count = in_.size() - admitted_;
   if (count < kIncomingMax) return true;
@@ -157,8 +162,9 @@ bool Channels::should_discard(const Incoming& kcp_stream) {
   return true;
 }
 
-// A new stream on a channel implies that the previous one was reset, even if the reset has not
-// arrived yet.
+// A sender has one KCP stream per channel, so a new one implies that the previous one was reset,
+// even if the reset has not arrived yet. Packets can be reordered, so the stream with the lower
+// number is the old one, whichever opens first.
 void Channels::handle_open(Incoming& kcp_stream, const wire::KcpStreamOpen& open) {
   kcp_stream.key = KcpStreamKey{open.kind, open.channel, open.stream};
   in_by_key_.insert(find_incoming(in_by_key_, *kcp_stream.key, kcp_stream.number()), &kcp_stream);

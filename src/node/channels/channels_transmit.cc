@@ -19,6 +19,7 @@ std::size_t Channels::poll_frame(Instant now, Packet& packet, Bytes buffer) {
   Writer out(buffer.subspan(std::min(buffer.size(), kFramePrefixBytes)));
   const auto segment = poll_segment(now, packet, out);
   if (!segment && !poll_repair(packet, out)) {
+    // A packet that was restricted or nearly full does not show that nothing is waiting.
     nothing_to_send_ =
         !packet.is_control_only && packet.permit.allows_bulk && buffer.size() >= frame_bytes_max_;
     return 0;
@@ -136,7 +137,8 @@ void Channels::declare_all_lost(Instant now) {
     handle_outcome(now, {.number = in_flight_.latest(), .is_lost = true});
 }
 
-// The packet stays in flight, since it may only be late.
+// Gives a probe something to carry, by sending the newest packet's segments again. That packet
+// stays in flight, since it may only be late.
 void Channels::repeat_latest(Instant now) {
   if (in_flight_.size() == 0) return;
   in_flight_.for_each(in_flight_.latest(), [&](const SentSegment& segment) {

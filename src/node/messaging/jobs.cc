@@ -51,6 +51,8 @@ void MessageSender::handle_credit(Instant now, const Id& from, const wire::Credi
   handle_credit_change(now, it->first);
 }
 
+// Call it when a consumer may have credit again. Waiting jobs can then be sent, prefetched ones
+// elsewhere can be recalled, and an outbox that waits for DurableAccepted can hand over more.
 void MessageSender::handle_credit_change(Instant now, const Flow& flow) {
   should_dispatch_ |= !waiting_jobs_.empty();
   recall_at_ = recall_at_.value_or(now + kRecallDelay);
@@ -71,8 +73,8 @@ void MessageSender::pause_consumer(Instant now, const Record& record) {
 
 // --- Dispatching
 
-// A consumer that is dead, or that fails each job at once, always has a free slot. It is better to
-// wait for a healthy one.
+// A consumer that is dead, or that fails each job at once, always has a free slot, so credit alone
+// would give it the whole backlog. While there is a healthy consumer, the job waits for that one.
 void MessageSender::prefer_healthy(Instant now, const Record& job, Consumers& consumers) const {
   prefer(consumers, [&](const ChannelDirectory::Listener& node) {
     const Session* session = find(node.id);
@@ -100,7 +102,8 @@ bool MessageSender::has_older_waiting_job(const Record& job) const {
 
 void MessageSender::wait_for_credit(Instant now, Record& job) {
   table_.set_state(job, State::kDetached);
-  // Otherwise it would hold back the jobs behind it from the consumers that it avoids.
+  // Jobs leave this queue in order. If the first one still avoided some consumers, it would keep
+  // all the jobs behind it from them too.
   job.rejected_by.clear();
   job.needs_ready_peer = false;
   waiting_jobs_[{job.peer_text, job.channel}].insert(job.id);
@@ -178,6 +181,7 @@ void MessageSender::recall_jobs(Instant now) {
   for (auto it = table_.all().rbegin(); it != table_.all().rend(); ++it) {
     const auto& [id, job] = *it;
     if (!job.durable || !job.is_to_any() || job.state != State::kSent) continue;
+    // A job whose handler has started cannot come back, and release 0.3 does not know RECALL.
     if (job.was_delivered || runs_previous_release(job.peer)) continue;
     const auto [capacity, is_new] = capacities.try_emplace({job.peer_text, job.channel});
     if (is_new) capacity->second = idle_capacity(now, job);
@@ -230,6 +234,8 @@ bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlo
   update_progress(now, *backlog.front(), state.progress);
   for (Record* record : backlog) {
     const bool expects_reports = record->is_to_any() && !runs_previous_release(flow.peer);
+    // A message that was never reported may still be in transit, or wait in the KCP stream behind
+    // others. Any progress of its flow then counts for it.
     const Instant since = record->reported_at.value_or(state.progress.last_progress);
     if (!record->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
       continue;

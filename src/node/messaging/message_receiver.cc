@@ -13,7 +13,9 @@ std::size_t held_cost(const IncomingRecord& record) {
   return record.buffer->size() + record.headers.size() + wire::kRecordOverheadBytes;
 }
 
-// A call is rejected before its deadline, since a timeout would leave its outcome unknown.
+// Returns how long a record waits for a subscriber. A call is rejected shortly before its deadline:
+// the rejection tells its sender that it was not handled, whereas a timeout would leave that
+// unknown.
 Nanoseconds hold_time(Instant now, const IncomingRecord& record, Nanoseconds retain) {
   constexpr Nanoseconds kRejectionLeadMax = 500ms;
   constexpr Nanoseconds kDurableHoldTimePerByte = 60us;  // about 128 kbit/s
@@ -40,6 +42,8 @@ void MessageReceiver::unsubscribe(Instant now, std::string_view pattern, KcpStre
   schedule_review();
   if (kind != KcpStreamKind::kMessages) return;
   remove_observer(pattern);
+  // The consumer may only be restarting. Until it is back, an observer must not confirm its
+  // messages, or their senders would take them for handled.
   awaited_[key] = true;
   awaited_until_.set(key, now + config_.retain);
   if (awaited_until_.size() > kAwaitedPatternsMax)
@@ -72,6 +76,8 @@ bool MessageReceiver::has_taker(const IncomingRecord& record) const {
 void MessageReceiver::handle_arrived(Instant now, const Flow& flow) {
   if (reject_if_blocked(now, flow)) return;
   if (!subscriptions_.contains(flow.key)) {
+    // Nobody would read these records from the KCP stream. Held ones expire, so that their sender
+    // learns that there is no subscriber.
     while (auto record = read(now, flow)) hold(now, *std::move(record));
   } else if (flow.key.kind == KcpStreamKind::kRequests) {
     emit(RequestReady{flow.peer, flow.key.channel});
@@ -89,6 +95,9 @@ void MessageReceiver::put_back(Instant now, IncomingRecord record) {
 
 void MessageReceiver::set_aside(Instant now, IncomingRecord record) {
   if (is_stopping_) return reject(record, Code::kStopping);
+  // An observer has confirmed this record, so its sender no longer limits how many follow. With
+  // only an observer on the channel, they would fill the space of records that still await
+  // delivery.
   if (record.is_confirmed && held_bytes_.total_usage() + held_cost(record) > kConfirmedBytesMax)
     return;
   record.observed = IncomingRecord::kAll;
@@ -138,8 +147,8 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   Session* session = find(flow.peer);
   if (!session || !session->has_streams()) return std::nullopt;
   Channels& channels = *session->messages.channels;
-  // Acknowledgments are never dropped, so a peer that does not acknowledge them must not cause
-  // more.
+  // Each record causes an acknowledgment, and those are never dropped. A peer that kept sending
+  // without reading its control stream could thus fill our memory, so its records wait.
   if (channels.control_outstanding() >= kControlWindowBytes) {
     review_later(now);
     return std::nullopt;
@@ -275,6 +284,7 @@ void MessageReceiver::acknowledge(const IncomingRecord& record) {
 
 void MessageReceiver::reject(const IncomingRecord& record, Code code) {
   if (record.is_confirmed) return;
+  // Compatibility with 0.3: it knows no code after kStarted, so it gets the closest older one.
   if (code > Code::kStarted && !takes_credit(record.flow.peer))
     code = code == Code::kTimedOut ? Code::kHandlerFailed : Code::kOverloaded;
   // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
@@ -339,6 +349,7 @@ std::size_t MessageReceiver::stop(Instant now) {
   return count;
 }
 
+// A peer that connects while this node is shutting down needs GOAWAY too.
 void MessageReceiver::handle_session_ready(const Session& session) {
   if (is_stopping_ && session.id && session.has_streams())
     send_ack(*session.id, wire::GoAway{session.messages.channels->last_taken()});

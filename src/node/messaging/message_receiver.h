@@ -5,6 +5,10 @@
 //   while (auto record = receiver.take(now, from, "jobs"))  // after MessageReady
 //     receiver.acknowledge(*record);                        // once it has been handled
 //
+// Guarantees: take() returns the records of a flow in order, and only while the access rules allow
+// the flow. It never returns a call after its deadline. A record that cannot be delivered is
+// rejected, unless its sender has stopped waiting for it.
+//
 // On a subscribed channel, a record stays in its KCP stream until it is taken. It is *held* here
 // if it has no subscriber yet, was put back, or comes from this node.
 //
@@ -98,7 +102,8 @@ class MessageReceiver : Component {
   void grant(const Flow& flow, JobCredit credit);
   // Zero if it is unknown.
   Nanoseconds rtt(const Id& peer) const;
-  // Emits ReceiverAlarm at that time, instead of at an earlier call's. Consumers have no timers.
+  // Emits ReceiverAlarm at `at`, which replaces any earlier alarm. The broker has no timer of its
+  // own.
   void set_alarm(std::optional<Instant> at) { alarm_ = at; }
   // Returns all waiting and future records to their senders. The result is the number of messages
   // in the batches that were waiting.

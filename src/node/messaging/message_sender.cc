@@ -14,7 +14,7 @@ namespace {
 // A call to kAnyAlias waits this long for a listener, since a restarted one must first be
 // discovered.
 constexpr Nanoseconds kDiscoveryGrace = 3s;
-// It moves to another listener if it is still unsent after this time.
+// A call to kAnyAlias chooses its listener again if it is still unsent after this time.
 constexpr Nanoseconds kListenerConnectTimeout = 500ms;
 // Keeps a deadline within the range of KCP's timestamps.
 constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
@@ -32,8 +32,10 @@ bool carries_headers(const Outgoing& record) {
   return !wire::parse_reply(*record.payload).headers.empty();
 }
 
-// If the path is the bottleneck, every request would otherwise leave just before its deadline. One
-// that has spent half of its time behind others yields to those behind it.
+// If the path is the bottleneck, the queue grows until each request leaves just before its
+// deadline, and none is answered in time. A request that has spent half of its time in the queue
+// therefore fails, so that the newer ones behind it can succeed. A KCP stream that is nearly empty
+// shows that the path is not the cause.
 bool should_shed(Instant now, const OutgoingRecord& record, const Session* session,
                  const RecordTable::FlowRecords& flow) {
   return record.kind == Outgoing::Kind::kRequest && flow.queued.size() > 1 &&
@@ -46,7 +48,9 @@ bool should_shed(Instant now, const OutgoingRecord& record, const Session* sessi
 void MessageSender::submit(Instant now, Outgoing outgoing) {
   std::shared_ptr<void> settlement;
   if (!outgoing.is_call() && outgoing.call != 0) {
-    // Owns the payload too, so that a reply's KCP stream can hold both through one pointer.
+    // A batch can become several records, one per subscriber. They share this pointer, whose
+    // deleter causes BatchSettled when the last one has ended. A reply's record ends as soon as its
+    // KCP stream has the payload, so there the payload's pointer keeps the settlement alive.
     settlement = {nullptr, [settled = settled_, call = outgoing.call,
                             owned = outgoing.payload](void*) { settled->push_back(call); }};
     if (outgoing.kind == Kind::kReply) outgoing.payload = {settlement, outgoing.payload.get()};
@@ -144,6 +148,8 @@ void MessageSender::route_detached(Instant now) {
 
 void MessageSender::route(Instant now, Record& record) {
   if (record.durable && has_older_waiting_job(record)) return wait_for_credit(now, record);
+  // If an earlier record with the same target and channel still waits for its destination, this one
+  // must not overtake it.
   const bool is_next =
       !table_.has_unrouted() || !table_.first_unrouted(record.peer_text, record.key());
   if (is_next && try_route(now, record)) return;
@@ -171,7 +177,11 @@ bool MessageSender::try_route(Instant now, Record& record) {
   return true;
 }
 
-// The outcome of each call is visible, so the node with the fewest outstanding ones is preferred.
+// Chooses a listener for a call to kAnyAlias. Returns false only while no listener is known and the
+// hubs have yet to confirm that there is none.
+//
+// The outcome of each call is visible, so the node with the fewest unanswered ones is preferred.
+// Streams::best_listener() cannot do that.
 bool MessageSender::try_route_to_any(Instant now, Record& record) {
   const KcpStreamKey key = record.key();
   const auto coverage = subscriptions_.coverage(now, key);
@@ -182,8 +192,9 @@ bool MessageSender::try_route_to_any(Instant now, Record& record) {
       record.rejection = clock_conflict_error(node.id);
     return node.has_clock_conflict || record.rejected_by.contains(node.id);
   });
-  // Compatibility with 0.3: such a node would always have credit for a job with headers, and so be
-  // chosen and ruled out over and over while the others are busy.
+  // Compatibility with 0.3: such a node never gets a job with headers, so its credit is never used
+  // up. While the other consumers are busy, it would be chosen for that job and ruled out again,
+  // over and over.
   const auto too_old =
       record.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
         return runs_previous_release(node.id);
@@ -244,6 +255,8 @@ void MessageSender::enqueue(Instant now, Record& record, const Id& peer) {
   const auto* flow = table_.find_flow(peer, record.key());
   if ((!flow || flow->queued.empty()) && transmit(now, record)) return;
   table_.set_state(record, State::kQueued);
+  // The chosen listener may be unreachable or blocked. Nothing has been sent, so handle_timer() can
+  // still move the call to another one.
   if (!record.is_to_any()) return;
   const Nanoseconds wait = std::max((record.deadline - now) / 4, record.backoff);
   timers_.set(record.id, std::min(record.deadline, now + std::min(wait, kListenerConnectTimeout)));
@@ -261,6 +274,7 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
   // belong to one incarnation of the peer, so its version cannot change once they have the record.
   const bool is_current = session->is_ready() && session->hello.negotiated().is_current();
   if (!is_current && carries_headers(record)) {
+    // Until the peer's HELLO arrives, its version is unknown.
     if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
     if (remove_unsupported(now, record)) return {};
   }
@@ -274,6 +288,8 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& r
                             .has_headers = !record.headers.empty()};
   if (record.is_call()) {
     // The receiver's view of our clock lags by one network delay, and its response takes another.
+    // The deadline on the wire is one RTT earlier, so that a response that meets it arrives here in
+    // time.
     const Nanoseconds timeout = std::min(record.deadline - now, kWireTimeoutMax);
     const Nanoseconds rtt = session->link() ? session->link()->path().smoothed_rtt() : 0ns;
     header.deadline_ms =
@@ -345,6 +361,7 @@ void MessageSender::send_to_self(Instant now, Record& record) {
 Channels* MessageSender::channels_for(Session& session, const Record& record) {
   session.messages.awaits_peer = true;
   wake(session);
+  // After GOAWAY, the peer accepts no new records, but may still wait for replies.
   if (session.messages.is_peer_stopping && record.kind != Kind::kReply) return nullptr;
   if (record.is_to_any() && !session.is_ready()) return nullptr;  // it can still go elsewhere
   if (session.has_streams()) return session.messages.channels.get();
@@ -353,6 +370,8 @@ Channels* MessageSender::channels_for(Session& session, const Record& record) {
   std::uint64_t epoch = session.hello.peer_epoch();
   for (const auto& [hub, entry] : peer->hubs)
     epoch = std::max(epoch, directory_.network_info(*peer, hub).epoch);
+  // A peer with suspended channels may still hold its half of their state. Only its HELLO shows
+  // whether they must be resumed or replaced.
   if (epoch == 0 || suspended_.find(record.peer)) return nullptr;
   session.messages.channels =
       std::make_unique<Channels>(Channels::Options{session.hello.own_epoch(), epoch}, budget_);
@@ -374,7 +393,9 @@ void MessageSender::resume(Instant now, const Id& peer) {
                     "send fewer or smaller requests"});
     } else if (const auto sent = transmit(now, record);
                !sent && sent.error() == Channels::SendError::kTooManyStreams) {
-      // Only replies and the key-value store have KCP streams of their own.
+      // All KCP streams for ordinary channels are busy, so the remaining flows would fail in the
+      // same way. Go on only if replies or the key-value store are waiting, which have KCP streams
+      // of their own.
       const auto has_requests = [&](std::string_view channel) {
         return table_.find_flow(peer, {KcpStreamKind::kRequests, std::string(channel)}) != nullptr;
       };

@@ -1,5 +1,14 @@
-// Sends messages, requests and replies. A record stays here until the receiving application has
-// handled it, and every other way out of the table produces a report.
+// Sends messages, requests and replies. The unit is a *message record* ("record" in this folder): a
+// batch of messages, or one *call*, which is an acknowledged message or a request.
+// docs/design/messaging.md has the invariants and a worked example of each hard case.
+//
+// Guarantees:
+// 1. A batch or call stays here until the receiving application has handled it. Any other end
+//    produces a report, unless the caller has canceled it. Replies are not confirmed: the requester
+//    reports a missing one.
+// 2. A record is sent again only if no handler can have had it, so receivers need no deduplication.
+//    If a handler may have had it, its outcome is reported as unknown.
+// 3. The records to one peer on one channel (a Flow) enter their KCP stream in order.
 //
 // Implemented in message_sender.cc (routing and transmission), outcomes.cc (acknowledgments,
 // failures and timeouts), publishing.cc and jobs.cc (durable messages).
@@ -38,9 +47,8 @@ class MessageSender : Component {
   // Ends the records of `call` with `reason`, or without an event if there is none.
   void cancel(std::uint64_t call, const std::optional<Error>& reason = {});
 
-  // Shorthands for submit() that copy `data`, for the daemon's own calls and the simulator.
-  // send() fails with kWouldBlock while earlier messages
-  // wait for space in the KCP stream.
+  // Shorthands for submit() that copy `data`, for the daemon's own calls and the simulator. send()
+  // fails with kWouldBlock while earlier messages wait for space in the KCP stream.
   Result<void, Error> send(Instant now, std::string_view peer, std::string_view channel,
                            ConstBytes data);
   void send_acked(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
@@ -93,6 +101,7 @@ class MessageSender : Component {
   using Record = OutgoingRecord;
   using Kind = Outgoing::Kind;
   using State = Record::State;
+  // What a report tells the application: that sending again is safe, or that it may duplicate.
   enum class Fate : std::uint8_t { kNotHandled, kUnknown };
   static constexpr Nanoseconds kCheckInterval = 1s;
   // The progress of a subscriber that has unconfirmed batches or durable messages.
@@ -102,6 +111,7 @@ class MessageSender : Component {
     std::size_t unacknowledged_bytes = 0;
     std::uint64_t cut_off_until = 0;  // the subscriber is skipped while this record exists
   };
+  // What this node, as a producer, knows about one consumer's channel.
   struct DurableFlow {
     SubscriberProgress progress;
     std::optional<JobCredit> credit = {};

@@ -39,6 +39,8 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
     const Channels::Options epochs{session.hello.own_epoch(), peer_epoch};
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
   }
+  // Resumed channels had packets in flight on an earlier session, whose outcomes nobody will
+  // report. They may also hold records that arrived before the suspension.
   if (!had_channels) session.messages.channels->declare_all_lost(now);
   if (!had_channels && !is_new_epoch) receiver_.schedule_review();
   session.messages.first_early_frame.reset();
@@ -255,8 +257,9 @@ void Messaging::check_peer_timeout(Instant now, Session& session) {
     sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
 }
 
-// A client that only waits sends nothing, so no ICMP error would reveal that its server was killed.
-// Connections that have long been idle keep the cheaper pace, as do metered nodes.
+// The host of a killed process answers packets with an ICMP error, which is how we learn of the
+// crash. A client that only waits for its server sends no packets, so it probes on each tick. To
+// save traffic, metered nodes and connections that have long been idle do not.
 bool Messaging::needs_eager_probe(Instant now, Session& session) {
   if (session.messages.eager_ticks == 0) return false;
   --session.messages.eager_ticks;
@@ -277,6 +280,7 @@ void Messaging::handle_peer_gone(Instant now, Session& session) {
                      {name}};
   subscriptions_.selector().set_liveness(now, *session.id, Liveness::kGone);
   streams_.fail_all(session, reason);
+  // A peer that has sent GOAWAY may be restarting, so the opens keep waiting for it.
   if (!session.messages.is_peer_stopping) streams_.fail_opens_to(*session.id, reason);
   sender_.handle_peer_gone(session, reason);
 }

@@ -50,9 +50,10 @@ void MessageSender::count_answer(Instant now, const Record& record) {
   if (record.is_to_any()) subscriptions_.selector().handle_answer(now, record.key(), record.peer);
 }
 
-// Fails a record through the fault of its listener.
+// Fails a record through the fault of its listener, which counts toward ejecting that listener.
 void MessageSender::fail_listener(Instant now, Record& record, const Error& reason) {
-  // A durable message that has failed before is more likely at fault than its listener.
+  // A durable message that has failed before is more likely at fault than its listener. If it
+  // counted, one bad job could eject the healthy consumers that it visits.
   if (record.is_to_any() && record.durable.deliveries == 0)
     subscriptions_.report_failure(now, record.peer_text, record.key(), record.peer, reason.code);
   fail(record, reason);
@@ -79,6 +80,8 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
   using Code = wire::MessageNack::Code;
   Record* record = find_sent(from, nack.message_id);
   if (!record) return;
+  // The application has handled the first messages of the batch. Only the rest may be reported or
+  // sent again.
   if (nack.handled > 0 && !record->is_call()) {
     const ConstBytes rest = wire::skip_messages(*record->payload, nack.handled);
     if (rest.empty()) return erase(*record);
@@ -99,10 +102,12 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
     case Code::kStarted: record->was_delivered = true; return;
     case Code::kInProgress: return handle_report(now, *record);
     case Code::kReturned:
-      // Sending a job again at once, whenever the consumer likes, would let it waste our bandwidth.
+      // A consumer may return a job only after our RECALL. Otherwise a faulty one could return each
+      // job at once, and make us send it again without pause.
       if (!record->is_recalled) return handle_rejection(now, *record, overloaded_error(name));
       record->was_delivered = false;
-      // The job must not be prefetched there again before the consumer has revised its credit.
+      // The consumer's last grant still allows prefetching, so the job could go straight back into
+      // the same queue. Use only its free slots until it grants again.
       if (auto& credit = durable_flows_.at({from, record->key()}).credit)
         credit->limit = credit->slots;
       return reroute(*record);
@@ -156,12 +161,16 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 
 // --- Records that were not handled
 
+// Handles a record that no handler has had. A call may therefore be tried again, and one to
+// kAnyAlias goes to the next listener.
 void MessageSender::handle_rejection(Instant now, Record& record, const Error& reason) {
   if (!record.is_call()) return fail(record, reason, Fate::kNotHandled);
   if (record.durable && reason.code != Errc::kVersion) pause_consumer(now, record);
   record.rejection = reason;
   record.was_delivered = false;
-  // Queueing as long again elsewhere would turn a definite failure into a timeout.
+  // An overloaded listener has kept the call for more than half of its time. The next one would
+  // probably take as long, which would turn a definite failure into a timeout, whose outcome is
+  // unknown.
   const bool is_too_late =
       reason.code == Errc::kRefused && record.deadline - now < now - record.started_at;
   if (!record.is_to_any() || is_too_late) return back_off(now, record);
@@ -193,6 +202,8 @@ void MessageSender::reroute(Record& record) {
   should_resume_ = true;
 }
 
+// The peer is shutting down, and no application there has taken a record after `last_id`. The
+// earlier ones still get their own responses.
 void MessageSender::handle_go_away(Instant now, Session& session, std::uint64_t last_id) {
   if (std::exchange(session.messages.is_peer_stopping, true)) return;
   for (Record* record : table_.of_peer(*session.id)) {
@@ -214,19 +225,25 @@ void MessageSender::handle_stopping(Instant now, Record& record) {
 
 void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Error& reason) {
   if (!session.id) return;
+  // The peer has moved to another session, which now carries its records.
   if (const Session* current = find(*session.id); current && current != &session) return;
   for (auto it = durable_flows_.lower_bound({*session.id, {}});
        it != durable_flows_.end() && it->first.peer == *session.id; ++it)
     it->second.credit.reset();
   if (session.has_streams()) {
+    // A record counts as sent once its KCP stream has it. If none of its bytes has left this node,
+    // the peer cannot have it.
     for (const std::uint64_t id : session.messages.channels->abandon_unacked()) {
       if (Record* unsent = find_sent(*session.id, id)) table_.set_state(*unsent, State::kQueued);
     }
   }
   const bool has_left = loss == PeerLoss::kSessionClosed && session.messages.is_peer_stopping;
   bool has_failed = false;
-  // A restarted peer ignores what was addressed to its previous epoch. However, the previous
-  // incarnation may have received what was sent before the new one's handshake.
+  // An early record was addressed to the epoch that we knew before the peer's HELLO, and a
+  // restarted peer drops such frames. Whether it is safe to send again depends on who could decrypt
+  // it. If the current keys are older than the first early frame, only the new incarnation could.
+  // Otherwise the previous one may have handled the record, and crashed before its HELLO reached
+  // us.
   const auto first_early = session.messages.first_early_frame;
   const bool ignored_early =
       loss == PeerLoss::kRestarted && (!first_early || session.key_pair_created <= *first_early);
@@ -235,7 +252,8 @@ void MessageSender::handle_peer_loss(Session& session, PeerLoss loss, const Erro
                            (record->state == State::kQueued || (ignored_early && record->is_early));
     const bool may_wait = record->is_to_any() || record->unserved == WhenUnserved::kWait ||
                           (has_left && !record->is_transient());
-    // The receiver would refuse a durable message that follows a failed one.
+    // A durable message may refer to the one before it (wire::Durable::after). If that one has just
+    // failed, the receiver would refuse this one, so it goes back to its outbox too.
     const bool may_keep = is_unsent && !(has_failed && record->durable);
     if (may_keep && loss == PeerLoss::kRestarted) {
       table_.set_state(*record, State::kQueued);
@@ -334,6 +352,9 @@ void MessageSender::handle_timer(Instant now, Record& record) {
     return time_out(now, record);
   }
   if (record.state == State::kSent) return timers_.set(record.id, record.deadline);
+  // A call gets here before its deadline in two ways: its backoff has ended (kDetached), or it is
+  // to kAnyAlias and could not be sent to the chosen listener (kQueued). In the second case, the
+  // next choice prefers a listener that is already connected.
   record.needs_ready_peer = record.state == State::kQueued;
   if (const Session* session = find(record.peer);
       record.needs_ready_peer && !(session && session->is_ready()))
@@ -348,7 +369,8 @@ void MessageSender::time_out(Instant now, Record& record) {
   fail(record, timeout_error(record));
 }
 
-// The transport reveals progress within a large message.
+// One large message can take minutes on a slow path, without any record ending. Bytes that the
+// transport has acknowledged therefore count as progress too.
 void MessageSender::update_progress(Instant now, const Record& oldest,
                                     SubscriberProgress& progress) {
   const Session* session = find(oldest.peer);

@@ -31,6 +31,8 @@ bool MessageSender::try_publish(Instant now, Record& record) {
     copy.peer_text = subscriber.text();
     const auto progress =
         subscribers_.try_emplace({subscriber, record.key()}, SubscriberProgress{now}).first;
+    // A subscriber is listed without a directory entry if its certificate is not valid by our
+    // clock.
     if (subscriber != self_.id && !directory_.find(subscriber)) {
       report(copy, clock_conflict_error(subscriber), Fate::kNotHandled);
     } else if (table_.find(progress->second.cut_off_until)) {
@@ -69,6 +71,7 @@ bool MessageSender::check_subscriber(Instant now, const Flow& flow, SubscriberPr
 std::uint64_t MessageSender::cut_off(const std::vector<Record*>& backlog) {
   Record* kept = backlog.front();
   for (Record* record : backlog) {
+    // The newest one that was sent, since the subscriber gets it last.
     if (record->state == State::kSent) kept = record;
   }
   const Error reason = cut_off_error(kept->channel);

@@ -98,7 +98,8 @@ class Selector {
     state.ejected_until = now + std::min(++state.ejections * kEjectionTime, kEjectionTimeMax);
   }
 
-  // An answer shows that a timeout was an exception, but does not excuse a series of failures.
+  // An answer to an earlier call can arrive during an ejection. If a timeout caused that, the
+  // member was only slow once, and returns. After kConsecutiveFailuresMax failures, it stays out.
   void handle_answer(Instant now, const KcpStreamKey& service, const Member& member) {
     ServiceState* state = find(service, member);
     if (!state) return;

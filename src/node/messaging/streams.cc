@@ -100,8 +100,9 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
   PendingOpen pending{
       std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
   if (is_any) {
-    // Only the caller sees that the server behind a port has refused it or is hung. The set grows
-    // with each further attempt, so only the first refusal is counted.
+    // A node accepts a stream before it connects to the server behind the port, so only the caller
+    // sees that the server has refused it or is hung. The caller then opens again, with that node
+    // in `avoided`. The set does not say which node is new, so only the first refusal is counted.
     if (avoided.size() == 1) {
       const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
       subscriptions_.report_failure(now, peer, key, *avoided.begin(), Errc::kRefused);
@@ -112,8 +113,9 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
   retry_pending_opens(now);
 }
 
-// A listener that is given up may still accept, so with kAnyAlias two servers could get the data.
-// Other channels than ports may lead to a node of 0.3.
+// An open to kAnyAlias gives up on a slow listener, which may still accept, so two servers could
+// get its data. Early data is also limited to ports, because a stream on another channel may lead
+// to a node of release 0.3.
 void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data) {
   const auto found = pending_opens_.find(call);
   if (found == pending_opens_.end()) return;
@@ -129,8 +131,8 @@ void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBy
 
 void Streams::send_early_data(const PendingOpen& pending) {
   if (!pending.id || pending.early_data.empty()) return;
-  // The next handshake may show that the peer has restarted, which only an open without data
-  // survives.
+  // Without keys, a handshake comes first, and may show that the peer has restarted. An open
+  // without data is then repeated, but one with data must fail (see fail_all()). So the data waits.
   const Session* const session = find(pending.id->peer);
   if (!session || !session->has_key_pair || !session->is_ready()) return;
   Stream& stream = streams_.at(*pending.id);
@@ -164,6 +166,8 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
   emit(StreamOpened{call, std::move(result), early_bytes});
 }
 
+// Ends the open, unless there is something else to try: this node's own port, the server on the
+// peer's host, or another listener for kAnyAlias.
 void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
   if (reason.code == Errc::kNotServed && (open_own_port(call) || redirect_to_host(call))) return;
   PendingOpen& pending = pending_opens_.at(call);
@@ -175,8 +179,8 @@ void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
   search.review_at = Instant();
 }
 
-// Round robin. The number of open streams would favor a server that accepts each and closes it at
-// once, which looks the same as one that is fast.
+// Listeners take turns. Unlike a call, a stream has no load: a server that accepts each stream and
+// closes it at once would have the fewest open ones, and look the same as one that is fast.
 std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending) {
   const ListenerSearch& search = *pending.search;
   const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
@@ -188,6 +192,7 @@ std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending
   return subscriptions_.choose(now, key, candidates, [&](Selector<Id>::Candidate& node) {
     const int timeouts =
         search.timeouts.contains(node.member) ? search.timeouts.at(node.member) : 0;
+    // A listener that has refused at least responds, so it ranks above one that has timed out.
     node.penalty = 2 * timeouts + (search.avoided.contains(node.member) ? 1 : 0);
   });
 }
@@ -212,6 +217,8 @@ std::optional<Error> Streams::review_listener(Instant now, PendingOpen& pending)
     search.review_at = now + kStreamAttemptTimeout * (1 + search.timeouts[*search.choice]);
     return std::nullopt;
   }
+  // No listener is left. One may be starting, so all get another chance until the grace period
+  // ends. If no hub has listed the listeners yet, the open waits until its own deadline.
   search.rejected_by.clear();
   search.review_at = now + kStreamListenerPollInterval;
   const Error error = no_stream_listener_error(now, pending);
@@ -368,6 +375,7 @@ bool Streams::accept(const StreamId& id) {
   if (id.is_local) return true;
   const auto it = streams_.find(id);
   Channels* channels = it != streams_.end() && !it->second.peer_read ? use_channels(id) : nullptr;
+  // The opener may have given up while the application was deciding.
   if (!channels || is_at_legacy_limit(*find(id.peer))) {
     reject(id, Code::kRejected);
     return false;
@@ -430,7 +438,9 @@ Result<std::size_t, Error> Streams::write(const StreamId& id, ConstBytes data,
   Channels* channels = use_channels(id);
   if (!channels) return Fail(stream_closed_error());
   const KcpStreamKey kcp_stream = outgoing_key(id, stream.channel);
-  // A caller writes only to a server that has accepted it, which ends a series of refusals.
+  // The caller of a port writes only after the server has accepted the connection. Its first write
+  // is thus the node's only sign that the listener works, and ends a series of refusals (see
+  // open()).
   if (id.locally_initiated && stream.bytes_written == 0) {
     subscriptions_.selector().handle_answer(find(id.peer)->last_received.value_or(Instant()),
                                             {KcpStreamKind::kStream, stream.channel}, id.peer);
@@ -520,6 +530,8 @@ void Streams::release(const StreamId& id, std::uint64_t unread) {
   const auto it = streams_.find(id);
   if (it == streams_.end() || it->second.released) return;
   Stream& stream = it->second;
+  // After finish(), the written data must still be delivered, so only reading stops. Otherwise the
+  // peer must not mistake the missing rest for the end of the stream.
   if (stream.finished) {
     stop_reading(id, unread);
   } else {
@@ -580,6 +592,8 @@ void Streams::handle_ready(Session& session, const KcpStreamKey& kcp_stream, boo
   handle_writable(*session.messages.channels, id);
 }
 
+// kStopped only ends our writing: the peer reads no more, but its own data still follows. Any other
+// code ends both directions.
 void Streams::handle_reset(Session& session, const wire::StreamReset& message) {
   if (!session.id) return;
   const StreamId id{*session.id, message.opened_by_receiver, message.stream};
@@ -667,6 +681,7 @@ void Streams::discard_salvaged(const StreamId& id, Stream& stream) {
 }
 
 void Streams::fail_stream(const StreamId& id, Stream& stream, const Error& reason) {
+  // If both directions have ended and the peer has read everything, the failure has cost nothing.
   const bool is_complete =
       stream.eof && stream.finished && stream.peer_read == stream.bytes_written;
   if (!is_complete) stream.error = reason;

@@ -4,6 +4,13 @@
 //   streams.write(id, bytes);                     // on kWouldBlock, wait for StreamWritable
 //   streams.finish(id);
 //   streams.release(id);
+//
+// Guarantees:
+// 1. Only the writer's finish() produces an end of stream. Truncation is always an error.
+// 2. When a stream fails, the reader still gets the data that had arrived, up to kSalvagedBytesMax.
+// 3. The writer learns how much the peer's application has read (StreamProgress::peer_read). If the
+//    peer is lost first, that number is 0, and the stream has an error.
+// 4. Early data reaches a server at most once (docs/design/ports.md).
 #pragma once
 #include "base/per_peer_quota.h"
 #include "node/messaging/local_streams.h"
@@ -30,9 +37,10 @@ class Streams : Component {
   // kWouldBlock, kLimit, kUsage, kDenied (ACL), kHubUnreachable. For `avoided`, see ListenerSearch.
   void open(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
             Nanoseconds timeout, std::set<Id> avoided = {});
-  // Offers the data at `offset` of a stream to a port while it is being opened, so that it need not
-  // wait for the acceptance. Any of it may be ignored, and all of it is for kAnyAlias. The caller
-  // keeps it, and later writes what follows StreamOpened::early_bytes.
+  // Offers the first data of a stream to a port while it is being opened, so that it need not wait
+  // for the acceptance. The node may take only a prefix, and takes nothing for kAnyAlias. `offset`
+  // lets it ignore the offers that follow a gap. The caller therefore keeps the data, and later
+  // writes what follows StreamOpened::early_bytes.
   void offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data);
   void cancel(std::uint64_t call);
   // StreamIncoming is emitted only for subscribed channels.

@@ -55,6 +55,8 @@ bool Streams::redirect_to_host(std::uint64_t call) {
     complete_open(call, connect_locally(self_.id, peer, pending.channel, peer));
     return true;
   }
+  // This node has no TUN device, and so no firewall to bypass. The open is repeated by address,
+  // which the peer's daemon passes to its host.
   if (peer == self_.id || self_.addresses.empty()) return false;
   pending.channel = wire::PortChannel::to_address({self_.addresses.front(), port->port}).text();
   has_redirected_opens_ = true;

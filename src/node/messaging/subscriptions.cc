@@ -86,7 +86,8 @@ std::vector<ChannelDirectory::Listener> Subscriptions::candidates(Instant now,
     const PeerRecord* record = node.id == self_.id ? &self_ : peer ? &peer->record : nullptr;
     return !record || !has_tag(record->tags, tag_of_any_target(target));
   });
-  // The first wins a tie, so many nodes that each make one call would all choose the same.
+  // The first candidate wins a tie, so many nodes that each make one call would all choose the same
+  // listener. Each node therefore starts at a position that depends on its Id.
   if (out.size() > 1)
     std::rotate(out.begin(), out.begin() + self_.id.uuid().back() % std::ssize(out), out.end());
   return out;

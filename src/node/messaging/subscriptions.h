@@ -1,4 +1,8 @@
-// Reference-counted application subscriptions, by kind and channel, and those of other nodes.
+// Who listens on which channel. This node's own subscriptions are reference-counted here, and
+// advertised to the hubs. Those of other nodes come from the directory.
+//
+// It also owns the node's one Selector, so what one call to `@any` learns about a listener benefits
+// the others.
 #pragma once
 #include <map>
 

@@ -129,8 +129,8 @@ struct Reply {
   std::uint32_t application_code = 0;
   std::string_view headers = {};  // only after kOk
 
-  // True if the handler failed without giving a code or a text, as after an exception. Any other
-  // error is a deliberate answer, which shows that the handler works.
+  // True if the handler failed without giving a code or a text. Any other error is a deliberate
+  // answer, which shows that the handler works.
   bool is_handler_failure() const {
     return code == ReplyCode::kFailed && application_code == 0 && data.empty();
   }

@@ -50,7 +50,8 @@ void RetryState::handle_sent(Instant now, const Costs& sent) {
     in_flight_.emplace(sequence, InFlight{++newest_sent_, now, cost});
     in_flight_bytes_ += cost;
   }
-  // The messages behind one that keeps failing would only come back.
+  // The window is full, so ask for the notice that moves it on. While the first message of an
+  // ordered destination keeps failing, do not: the receiver would only return those behind it.
   if (awaited_ == 0 && !is_failing_ && newest_sent_ - newest_accepted_ >= window_)
     awaited_ = newest_sent_;
   if (is_retrying_) {
@@ -82,8 +83,8 @@ void RetryState::retry(Sequence sequence, Instant at) {
   }
 }
 
-// The consumers have room for all that was in flight before this attempt. Keeping twice as many
-// ready lets the node use further credit without waiting for the disk.
+// The consumers have had credit for all that was in flight up to this attempt. Keeping twice as
+// many in the node lets it use further credit without waiting for the disk.
 void RetryState::handle_accepted(Sequence sequence) {
   const auto attempt = in_flight_.find(sequence);
   if (attempt == in_flight_.end() || attempt->second.number != awaited_) return;
@@ -112,6 +113,8 @@ void RetryState::handle_undelivered(Instant now, Sequence sequence, const Error&
   is_draining_ = is_ordered_;
   const InFlight attempt = end_attempt(sequence);
   retry(sequence, now);
+  // One outage fails all attempts in flight. As in TCP's recovery, only the first of them backs
+  // off.
   if (attempt.number <= recovery_point_) return;
   start_recovery();
   last_error_ = error;

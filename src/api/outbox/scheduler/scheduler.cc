@@ -13,6 +13,8 @@ constexpr Age kExpiryWaitMax = 24h * 365 * 100;
 
 Age to_milliseconds(Wall wall) { return std::chrono::floor<Age>(Nanoseconds(wall.ns)); }
 
+// The monotonic clock does not run between two runs of the program, so the wall clock measures that
+// gap. If it has gone back, no time counts.
 Age age_after_downtime(const std::optional<ClockReading>& saved, Wall wall) {
   return saved ? saved->age + std::max(to_milliseconds(wall) - saved->wall, 0ms) : 0ms;
 }
@@ -85,6 +87,8 @@ std::optional<Error> Scheduler::admit(const Entry& entry, std::uint64_t used_byt
 Result<void, Error> Scheduler::write(Instant now, std::span<const Entry> added) {
   auto written = storage_.commit(added, settled_, clock_);
   if (written) settled_.clear();
+  // The commit has failed, perhaps on a full disk. Removals free space, so do those alone, and then
+  // try the new messages again.
   if (!settled_.empty()) {
     remove_in_parts();
     if (!added.empty()) written = storage_.commit(added, {}, clock_);
@@ -221,6 +225,8 @@ void Scheduler::handle_accepted(Sequence sequence) {
   schedule(attempt->second.destination);
 }
 
+// Only an attempt that a handler is known to have had counts toward `deliveries_max`. Otherwise an
+// outage would turn good messages into dead letters.
 void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResult& result) {
   const auto attempt = in_flight_.extract(sequence);
   GINNEL_ASSERT(!attempt.empty());
@@ -238,6 +244,7 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
     // message, so it can wait for an upgrade. The count only selects a delay of about 6 s.
     retry.handle_failed(now, sequence, *result.error, 7);
   } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
+    // A reason makes the message a dead letter.
     failed_[sequence] = {result.was_delivered ? deliveries : earlier_deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};
     retry.handle_finished(sequence);

@@ -1,6 +1,11 @@
 // The state machine of an outbox: admission, retries, dead letters and expiry
 // (docs/design/messaging.md).
 //
+// Guarantees: a committed message stays in the Storage until it is acknowledged, its expiry is
+// reported, or the application removes it as a dead letter. It is delivered at least once: a crash
+// between the acknowledgment and the removal repeats it. A destination that is unreachable neither
+// blocks the others nor uses up its messages' deliveries.
+//
 // A message is *settled* once it was acknowledged or its expiry was reported, and only settled
 // messages are removed. Payloads stay in the Storage until they are due.
 //
