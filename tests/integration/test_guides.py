@@ -20,6 +20,7 @@ REQUIRED_PROGRAMS = {
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
     "serf": ["serf"],
     "site-behind-a-router": ["curl", "iptables"],
+    "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],
     "ssh-and-a-database": ["ssh", "dropbear", "redis-cli"],
     "wireguard-clients": ["wg", "wireguard-go"],
