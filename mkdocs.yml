@@ -28,10 +28,9 @@ nav:
       - guides/fleets.md
       - guides/upgrading.md
       - guides/runbooks.md
-      - guides/policy.md
       - guides/access-rules.md
       - guides/several-hubs.md
-      - guides/etcd.md
+      - guides/locks.md
       - guides/no-root.md
       - guides/no-udp.md
       - guides/bad-link.md
@@ -59,6 +58,9 @@ nav:
       - C API: reference/api/ginnel__c_8h.html
       - reference/python.md
       - reference/local-api.md
+      - reference/policy.md
+      - reference/administration.md
+      - reference/hubs.md
       - reference/metrics.md
       - reference/compatibility.md
       - reference/limits.md

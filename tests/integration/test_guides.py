@@ -26,8 +26,9 @@ REQUIRED_PROGRAMS = {
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide or tutorial must define a lab and contain runnable blocks.
-NOT_RUNNABLE = {"container", "durable-send", "etcd", "go", "gossip", "install", "job-queue", "library", "testing"}
-PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md")])
+NOT_RUNNABLE = {"container", "durable-send", "go", "gossip", "install", "job-queue", "library", "testing"}
+PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md"),
+                SOURCE_DIR / "docs/reference/policy.md"])
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
           for path in PAGES if path.stem not in NOT_RUNNABLE]
 
