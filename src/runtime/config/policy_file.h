@@ -1,4 +1,4 @@
-// Reads and writes policy files. See docs/guides/policy.md for the format.
+// Reads and writes policy files. See docs/reference/policy.md for the format.
 #pragma once
 #include "proto/acl/network_policy.h"
 
