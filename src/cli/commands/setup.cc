@@ -534,7 +534,7 @@ std::vector<Command> setup_commands() {
                        {.name = "--replace",
                         .value = "NODE",
                         .description = "the new node takes over NODE's name, addresses and tags; "
-                                       "NODE's WireGuard clients are revoked"},
+                                       "export its WireGuard clients again"},
                        {.name = "--tag",
                         .value = "K=V",
                         .description = "ACL tag for the new nodes",
