@@ -283,7 +283,7 @@ std::vector<std::string> Traffic::stream_channels() const {
   return {std::string(StreamTraffic::kChannel)};
 }
 
-void Traffic::on_request(MachineId at, MachineId from, const node::IncomingRecord& request) {
+void Traffic::on_request(MachineId at, MachineId from, const node::IncomingParcel& request) {
   const std::string& channel = request.flow.key.channel;
   const ConstBytes bytes = request.data;
   ByteVector response = request_checker_.delivered(at, from, parse_message_number(bytes), bytes);
@@ -296,7 +296,7 @@ void Traffic::on_request(MachineId at, MachineId from, const node::IncomingRecor
 }
 
 // Retries while suspended.
-void Traffic::reply(MachineId at, const node::IncomingRecord& request, const ByteVector& bytes) {
+void Traffic::reply(MachineId at, const node::IncomingParcel& request, const ByteVector& bytes) {
   const bool asleep = world_.machine(at).is_up() && !world_.machine(at).is_running();
   if (!asleep) return network_->reply(at, request, bytes);
   world_.call_at(world_.now() + kReplyRetryDelay,

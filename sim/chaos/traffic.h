@@ -60,7 +60,7 @@ class Traffic : public Workload, public Checker {
   void on_packet(MachineId at, ConstBytes bytes) override;
   void on_ack_result(MachineId at, const node::AckCompleted& result) override;
   std::vector<std::string> request_channels() const override;
-  void on_request(MachineId at, MachineId from, const node::IncomingRecord& request) override;
+  void on_request(MachineId at, MachineId from, const node::IncomingParcel& request) override;
   void on_reply(MachineId at, const node::RequestCompleted& result) override;
   std::vector<std::string> stream_channels() const override;
   void on_stream_event(MachineId at, const node::Event& event) override {
@@ -117,7 +117,7 @@ class Traffic : public Workload, public Checker {
   void retry_probe(std::uint64_t failed_call);
   void send_request(Pair& pair, const std::string& channel, Nanoseconds timeout);
   void send_packet(Pair& pair);
-  void reply(MachineId at, const node::IncomingRecord& request, const ByteVector& bytes);
+  void reply(MachineId at, const node::IncomingParcel& request, const ByteVector& bytes);
 
   World& world_;
   TrafficOptions options_;

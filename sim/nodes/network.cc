@@ -154,7 +154,7 @@ bool Network::request(MachineId from, MachineId to, std::uint64_t call, std::str
   return true;
 }
 
-void Network::reply(MachineId at, const node::IncomingRecord& request, ConstBytes bytes) {
+void Network::reply(MachineId at, const node::IncomingParcel& request, ConstBytes bytes) {
   node::Node* node = this->node(at);
   if (!node) return;
   node->messages().reply(world_.now(), request, {.data = bytes});

@@ -26,7 +26,7 @@ class Workload {
   // Channels on which every node serves requests. Queried when a node is added.
   virtual std::vector<std::string> request_channels() const { return {}; }
   // Respond with Network::reply().
-  virtual void on_request(MachineId, MachineId, const node::IncomingRecord&) {}
+  virtual void on_request(MachineId, MachineId, const node::IncomingParcel&) {}
   virtual void on_reply(MachineId, const node::RequestCompleted&) {}
   // Channels on which every node accepts streams.
   virtual std::vector<std::string> stream_channels() const { return {}; }
@@ -81,7 +81,7 @@ class Network {
   bool request(MachineId from, MachineId to, std::uint64_t call, std::string_view channel,
                ConstBytes bytes, Nanoseconds timeout);
   // Fails with the node's error, or kClosed if it is not running.
-  void reply(MachineId at, const node::IncomingRecord& request, ConstBytes bytes);
+  void reply(MachineId at, const node::IncomingParcel& request, ConstBytes bytes);
   bool send_packet(MachineId from, ConstBytes packet);
   // Sends an IPv4 packet with the two nodes' overlay addresses in place of its own.
   void send_ip(MachineId from, MachineId to, ByteVector packet);

@@ -41,7 +41,7 @@ bool DnsRelay::handle(const node::Event& event) {
   return true;
 }
 
-void DnsRelay::serve(const Id& gateway, node::IncomingRecord request) {
+void DnsRelay::serve(const Id& gateway, node::IncomingParcel request) {
   const auto query = wire::parse<wire::RelayedQuery>(request.data);
   const bool has_capacity =
       served_.size() < kQueriesMax &&
@@ -53,7 +53,7 @@ void DnsRelay::serve(const Id& gateway, node::IncomingRecord request) {
   const ByteVector message = to_vector(query->message);
   const auto served = served_.insert(served_.end(), Served{gateway});
   // Shared because a std::function must be copyable.
-  const auto held = std::make_shared<node::IncomingRecord>(std::move(request));
+  const auto held = std::make_shared<node::IncomingParcel>(std::move(request));
   const auto done = [this, served, held](ConstBytes response) {
     engine_.node().messages().reply(io::now(), *held, {.data = response});
     served_.erase(served);

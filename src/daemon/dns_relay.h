@@ -43,7 +43,7 @@ class DnsRelay {
     std::unique_ptr<UpstreamQuery> query{};
   };
 
-  void serve(const Id& gateway, node::IncomingRecord request);
+  void serve(const Id& gateway, node::IncomingParcel request);
   std::vector<Endpoint> permitted_resolvers(const Id& gateway,
                                             const wire::RelayedQuery& query) const;
 

@@ -59,7 +59,7 @@ ginnel_module(node_messaging
   SOURCES link/link_repair_manager.cc link/relay_shaper.cc
     messaging/message_receiver.cc messaging/message_sender.cc messaging/messaging.cc
     messaging/jobs.cc
-    messaging/outcomes.cc messaging/pings.cc messaging/publishing.cc messaging/record_table.cc
+    messaging/outcomes.cc messaging/pings.cc messaging/publishing.cc messaging/parcel_table.cc
     messaging/streams.cc messaging/subscriptions.cc
     messaging/local_streams.cc messaging/streams_ports.cc
   DEPS ginnel_node_core)

@@ -143,7 +143,7 @@ struct Host {
 };
 
 struct DraftMessage {
-  // The type of a frame or control message, or the KCP stream of a record.
+  // The type of a frame or control message, or the KCP stream of a parcel.
   std::variant<wire::FrameType, wire::ControlType, KcpStreamKey> type;
   ByteVector body;
   std::uint64_t id = 0;
@@ -179,7 +179,7 @@ class Scenario {
     static constexpr std::array kOperations{
         &S::send,           &S::send,         &S::wait,         &S::switch_attacker,
         &S::move,           &S::handshake,    &S::restart,      &S::change_epoch,
-        &S::edit,           &S::draft_record, &S::draft_echo,   &S::send_ip,
+        &S::edit,           &S::draft_parcel, &S::draft_echo,   &S::send_ip,
         &S::call_messaging, &S::call_stream,  &S::call_service, &S::call_driver};
     if (instruction.opcode >= 128) return draft_generated(instruction);
     (this->*pick(kOperations, instruction.opcode))(instruction);
@@ -351,12 +351,12 @@ class Scenario {
   }
 
   // A message, request, reply or chunk of a byte stream.
-  void draft_record(Instruction in) {
+  void draft_parcel(Instruction in) {
     DraftMessage message{.id = kFirstMessageId + in.b % 4};
     KcpStreamKey key{KcpStreamKind(in.a % 5), in.a < 224 ? "chat" : "other"};
     if (key.is_stream()) key.stream = std::exchange(message.id, 0);
     if (key.kind == KcpStreamKind::kMessages || key.kind == KcpStreamKind::kRequests) {
-      wire::RecordHeader header{.is_transient = has_bit(in.b, 2)};
+      wire::ParcelHeader header{.is_transient = has_bit(in.b, 2)};
       if (has_bit(in.b, 3))
         header.deadline_ms = static_cast<std::uint32_t>(now_.ns / 1'000'000 + 2000);
       message.body = wire::to_bytes(header);
@@ -453,13 +453,13 @@ class Scenario {
     return choice < 128 ? kNames[attacker_->member] : pick(kNames, choice);
   }
 
-  void take_records(KcpStreamKind kind) {
+  void take_parcels(KcpStreamKind kind) {
     MessageReceiver& receiver = node().receiver();
-    while (const auto record = receiver.take(now_, attacker_->identity->id(), "chat", kind)) {
-      if (record->is_request()) {
-        node().messages().reply(now_, *record, {.data = record->data});
+    while (const auto parcel = receiver.take(now_, attacker_->identity->id(), "chat", kind)) {
+      if (parcel->is_request()) {
+        node().messages().reply(now_, *parcel, {.data = parcel->data});
       } else {
-        receiver.acknowledge(*record);
+        receiver.acknowledge(*parcel);
       }
     }
   }
@@ -472,8 +472,8 @@ class Scenario {
       case 1: node().messages().send_acked(now_, ++calls_, peer, "chat", data, 3s); break;
       case 2: node().messages().request(now_, ++calls_, peer, "chat", data, 3s); break;
       case 3: (void)node().messages().send_datagram(now_, peer, "chat", data); break;
-      case 4: take_records(KcpStreamKind::kMessages); break;
-      case 5: take_records(KcpStreamKind::kRequests); break;
+      case 4: take_parcels(KcpStreamKind::kMessages); break;
+      case 5: take_parcels(KcpStreamKind::kRequests); break;
       case 6: node().receiver().subscribe("other"); break;
       case 7: node().receiver().unsubscribe(now_, "chat"); break;
       case 8: node().cancel(calls_); break;

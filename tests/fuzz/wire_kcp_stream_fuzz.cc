@@ -5,7 +5,7 @@
 #include "proto/wire/health.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
-#include "proto/wire/record.h"
+#include "proto/wire/parcel.h"
 #include "proto/wire/signing.h"
 
 namespace {
@@ -60,21 +60,21 @@ void dispatch(ControlType type, ConstBytes body) {
   }
 }
 
-void check_record(ConstBytes body) {
+void check_parcel(ConstBytes body) {
   const Reply reply = parse_reply(body);
   GINNEL_ASSERT(equal(parse_reply(encode_reply(reply)).data, reply.data));
   GINNEL_ASSERT(parse_reply(encode_reply(reply)).headers == reply.headers);
-  const auto record = parse_record(body);
-  if (!record) return;
-  ByteVector prefix = to_bytes(record->header);
-  append_headers(prefix, record->headers);
-  GINNEL_ASSERT(equal(prefix, body.first(body.size() - record->payload.size())));
-  GINNEL_ASSERT(encode_headers(decode_headers(record->headers)) == record->headers);
-  if (!record->header.deadline_ms) {
-    const auto [with, without] = partition_by_headers(record->payload);
-    GINNEL_ASSERT(with.size() + without.size() == record->payload.size() && !has_headers(without));
+  const auto parcel = parse_parcel(body);
+  if (!parcel) return;
+  ByteVector prefix = to_bytes(parcel->header);
+  append_headers(prefix, parcel->headers);
+  GINNEL_ASSERT(equal(prefix, body.first(body.size() - parcel->payload.size())));
+  GINNEL_ASSERT(encode_headers(decode_headers(parcel->headers)) == parcel->headers);
+  if (!parcel->header.deadline_ms) {
+    const auto [with, without] = partition_by_headers(parcel->payload);
+    GINNEL_ASSERT(with.size() + without.size() == parcel->payload.size() && !has_headers(without));
   }
-  GINNEL_ASSERT(record->header.deadline_ms || count_messages(record->payload) > 0);
+  GINNEL_ASSERT(parcel->header.deadline_ms || count_messages(parcel->payload) > 0);
 }
 
 // Feeds `stream` in chunks of `step` bytes. The reader must make progress or fail.
@@ -109,7 +109,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     KcpStreamReader kcp_reader;
     feed(kcp_reader, stream, step, [](const MessageReader::Message& message) {
       GINNEL_ASSERT(message.body.size() == message.header.size);
-      check_record(message.body);
+      check_parcel(message.body);
     });
   }
   return 0;

@@ -126,7 +126,7 @@ bool Broker::execute(Instant now, ClientId id, const Command& command) {
 
 bool Broker::apply(Instant now, Session& session, const Send& send) {
   using Kind = node::Outgoing::Kind;
-  const std::size_t cost = send.batch->size() + wire::kRecordOverheadBytes;
+  const std::size_t cost = send.batch->size() + wire::kParcelOverheadBytes;
   node::Outgoing outgoing{send.kind == Send::Kind::kPublish ? Kind::kPublished : Kind::kBatch,
                           ++next_id_, send.peer, send.channel, send.batch};
   if (send.kind == Send::Kind::kReply) {

@@ -26,7 +26,7 @@ class Broker {
   // Must not call the Broker.
   using Sink = std::function<void(Notification)>;
 
-  // The records of all clients. Beyond this, those of disconnected clients are dropped, oldest
+  // The parcels of all clients. Beyond this, those of disconnected clients are dropped, oldest
   // first, and then new ones fail with kLimit.
   static constexpr std::size_t kUnsettledBytesMax = std::size_t{256} << 20;
 

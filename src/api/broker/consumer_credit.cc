@@ -44,7 +44,7 @@ void Distributor::keep_usable(Instant now, const node::Flow& flow,
 }
 
 // Leaves the consumers that may get the job. Returns false if it must be refused.
-bool Distributor::narrow_for_job(Instant now, const node::IncomingRecord& job,
+bool Distributor::narrow_for_job(Instant now, const node::IncomingParcel& job,
                                  std::vector<Subscriber*>& consumers) const {
   // A message to this node by name needs every consumer, so one that is stuck would hold it
   // forever. A job needs only one, and goes to the one that is expected to start it first.
@@ -63,7 +63,7 @@ bool Distributor::narrow_for_job(Instant now, const node::IncomingRecord& job,
   return true;
 }
 
-void Distributor::open_job(Instant now, Subscriber& consumer, const node::IncomingRecord& job,
+void Distributor::open_job(Instant now, Subscriber& consumer, const node::IncomingParcel& job,
                            std::uint64_t delivery) {
   ++consumer.open_jobs;
   JobFlow& flow = job_flows_[job.flow];
@@ -77,7 +77,7 @@ void Distributor::open_job(Instant now, Subscriber& consumer, const node::Incomi
 
 void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& delivery,
                             const Settle& command) {
-  const node::IncomingRecord& job = delivery.open->record;
+  const node::IncomingParcel& job = delivery.open->parcel;
   if (delivery.open->is_recalled) job_flows_[job.flow].is_grant_due = true;
   forget_job(now, client, command.delivery, job);
   auto& subscribers = clients_.at(client).subscribers;
@@ -95,7 +95,7 @@ void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& de
 }
 
 void Distributor::forget_job(Instant now, ClientId client, std::uint64_t delivery,
-                             const node::IncomingRecord& job) {
+                             const node::IncomingParcel& job) {
   job_deadlines_.stop({client, delivery});
   if (const auto flow = job_flows_.find(job.flow); flow != job_flows_.end()) {
     flow->second.jobs.erase({job.id, delivery});
@@ -107,14 +107,14 @@ void Distributor::forget_job(Instant now, ClientId client, std::uint64_t deliver
 // Gives the job back to its producer. Its slot stays occupied until the program settles it.
 void Distributor::abandon_job(Instant now, ClientId client, std::uint64_t delivery, NackCode code) {
   const OpenDelivery& held = clients_.at(client).deliveries.at(delivery);
-  OpenRecord& open = *held.open;
-  forget_job(now, client, delivery, open.record);
+  OpenParcel& open = *held.open;
+  forget_job(now, client, delivery, open.parcel);
   if (!std::exchange(open.needs_ack, false)) return;
   // The outbox counts a delivery only if it knows that the handler has started.
-  if (open.has_started) core_.receiver().announce(open.record);
-  core_.receiver().reject(open.record, code);
+  if (open.has_started) core_.receiver().announce(open.parcel);
+  core_.receiver().reject(open.parcel, code);
   if (!open.has_started)
-    notify_(client, Recall{held.subscription, open.record.flow.peer, delivery});
+    notify_(client, Recall{held.subscription, open.parcel.flow.peer, delivery});
 }
 
 void Distributor::time_out_job(Instant now, ClientId client, std::uint64_t delivery) {
@@ -129,7 +129,7 @@ void Distributor::time_out_job(Instant now, ClientId client, std::uint64_t deliv
   for (const auto& [number, held] : state.deliveries) {
     if (held.subscription != overdue.subscription || !held.is_job() || held.is_overdue) continue;
     held.open->is_recalled = true;
-    notify_(client, Recall{held.subscription, held.open->record.flow.peer, number});
+    notify_(client, Recall{held.subscription, held.open->parcel.flow.peer, number});
   }
 }
 
@@ -137,9 +137,9 @@ void Distributor::begin(Instant now, ClientId client, std::uint64_t delivery) {
   Client& state = clients_[client];
   const auto it = state.deliveries.find(delivery);
   if (it == state.deliveries.end() || !it->second.is_job() || !it->second.open->needs_ack) return;
-  OpenRecord& open = *it->second.open;
+  OpenParcel& open = *it->second.open;
   open.has_started = true;
-  if (std::exchange(open.record.durable.is_tracked, false)) core_.receiver().announce(open.record);
+  if (std::exchange(open.parcel.durable.is_tracked, false)) core_.receiver().announce(open.parcel);
   const Nanoseconds limit = std::exchange(it->second.max_running_time, 0ns);
   if (limit == 0ns) return;
   job_deadlines_.set({client, delivery}, now + limit);
@@ -154,10 +154,10 @@ void Distributor::recall(const node::JobRecalled& request) {
   const auto job = flow->second.jobs.lower_bound({request.id, 0});
   if (job == flow->second.jobs.end() || job->first.first != request.id) return;
   const OpenDelivery& held = clients_.at(job->second).deliveries.at(job->first.second);
-  OpenRecord& open = *held.open;
-  if (!open.record.is_to_any() || std::exchange(open.is_recalled, true)) return;
+  OpenParcel& open = *held.open;
+  if (!open.parcel.is_to_any() || std::exchange(open.is_recalled, true)) return;
   // If the handler has already started, the producer must learn that, or it would keep recalling.
-  open.record.durable.is_tracked = true;
+  open.parcel.durable.is_tracked = true;
   notify_(job->second, Recall{held.subscription, request.from, job->first.second});
 }
 
@@ -254,11 +254,11 @@ void Distributor::report_jobs(Instant now) {
     state.is_grant_due |= !state.jobs.empty();
     for (const auto& [job, id] : std::map(state.jobs)) {
       const Client& client = clients_.at(id);
-      const OpenRecord& open = *client.deliveries.at(job.second).open;
+      const OpenParcel& open = *client.deliveries.at(job.second).open;
       if (client.unanswered_probes > kUnansweredProbesMax) {
         abandon_job(now, id, job.second, NackCode::kAborted);
       } else if (open.needs_ack) {
-        core_.receiver().report_in_progress(open.record);
+        core_.receiver().report_in_progress(open.parcel);
       }
     }
   }

@@ -25,9 +25,9 @@ Outcome outcome_of(const wire::Reply& reply) {
   return reply.is_handler_failure() ? Outcome::kFailed : Outcome::kRejected;
 }
 
-std::size_t delivery_cost(const node::IncomingRecord& record) {
-  return record.buffer->size() + record.headers.size() +
-         (record.is_call() ? kCallOverheadBytes : wire::kRecordOverheadBytes);
+std::size_t delivery_cost(const node::IncomingParcel& parcel) {
+  return parcel.buffer->size() + parcel.headers.size() +
+         (parcel.is_call() ? kCallOverheadBytes : wire::kParcelOverheadBytes);
 }
 
 }  // namespace
@@ -65,15 +65,15 @@ bool Distributor::subscribe(Instant now, ClientId client, const Subscribe& comma
   return true;
 }
 
-// A new consumer gets the records that observers have not confirmed yet.
+// A new consumer gets the parcels that observers have not confirmed yet.
 void Distributor::recall_from_observers(Instant now) {
   for (const auto& [id, client] : clients_) {
     for (const auto& [number, delivery] : client.deliveries) {
-      OpenRecord& open = *delivery.open;
+      OpenParcel& open = *delivery.open;
       if (!open.needs_ack || !open.is_lent) continue;
-      if (!core_.subscriptions().has_consumer(open.record.flow.key)) continue;
+      if (!core_.subscriptions().has_consumer(open.parcel.flow.key)) continue;
       open.needs_ack = false;
-      core_.receiver().set_aside(now, open.record);
+      core_.receiver().set_aside(now, open.parcel);
     }
   }
 }
@@ -98,7 +98,7 @@ void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscr
     const Subscribers left = subscribers_of({flow.key.kind, flow.key.channel});
     FlowState& open = flows_.at(flow);
     if ((flow.key.stream == kObserverFlow ? left.observers : left.consumers).empty())
-      open.is_draining |= open.open_records > open.unordered_records;
+      open.is_draining |= open.open_parcels > open.unordered_parcels;
   }
 }
 
@@ -145,8 +145,8 @@ void Distributor::cancel_requests(const node::RequestCanceled& canceled) {
   auto it = requests_.lower_bound({canceled.from, canceled.id.value_or(0)});
   while (it != requests_.end() && it->from == canceled.from &&
          it->id == canceled.id.value_or(it->id)) {
-    OpenRecord& open = *clients_.at(it->client).deliveries.at(it->delivery).open;
-    if (open.record.arrival > canceled.last_arrival) {
+    OpenParcel& open = *clients_.at(it->client).deliveries.at(it->delivery).open;
+    if (open.parcel.arrival > canceled.last_arrival) {
       ++it;
       continue;
     }
@@ -200,12 +200,12 @@ Distributor::Subscriber* Distributor::choose_responder(Instant now,
 // others hide that from the sender, so this node must eject the program itself. As in
 // MessageSender::fail_listener(), a durable message that has failed before does not count.
 void Distributor::count_outcome(Instant now, const Subscriber& responder,
-                                const node::IncomingRecord& record, Outcome outcome) {
-  if (responder.is_observer || (!record.is_request() && !record.is_to_any())) return;
-  const node::KcpStreamKey& key = record.flow.key;
+                                const node::IncomingParcel& parcel, Outcome outcome) {
+  if (responder.is_observer || (!parcel.is_request() && !parcel.is_to_any())) return;
+  const node::KcpStreamKey& key = parcel.flow.key;
   if (outcome == Outcome::kHandled || outcome == Outcome::kRejected)
     return selector_.handle_answer(now, key, responder.serial);
-  if (outcome != Outcome::kFailed || record.durable.deliveries > 0) return;
+  if (outcome != Outcome::kFailed || parcel.durable.deliveries > 0) return;
   selector_.handle_failure(now, key, responder.serial, Errc::kReplyFailed,
                            subscribers_of(key).consumers, &Subscriber::serial);
 }
@@ -227,44 +227,44 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
   if (readers.empty()) return;
   // Observers may miss copies, so only the messages that are lent to them apply backpressure.
   const auto has_backpressure = [&] {
-    return has_consumer || (flows_.contains(window) && flows_.at(window).lent_records > 0);
+    return has_consumer || (flows_.contains(window) && flows_.at(window).lent_parcels > 0);
   };
   while (!is_draining && (std::ranges::any_of(readers, is_ready) || !has_backpressure())) {
-    auto record = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
-    if (!record) return;
-    distribute(now, *std::move(record), subscribers);
+    auto parcel = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
+    if (!parcel) return;
+    distribute(now, *std::move(parcel), subscribers);
   }
   if (flows_.contains(window)) flows_.at(window).is_blocked = true;
 }
 
-void Distributor::distribute(Instant now, node::IncomingRecord record,
+void Distributor::distribute(Instant now, node::IncomingParcel parcel,
                              const Subscribers& subscribers) {
   const auto& [consumers, observers] = subscribers;
-  const bool is_published = record.is_transient && !record.is_call();
+  const bool is_published = parcel.is_transient && !parcel.is_call();
   // Only observers are subscribed, and no consumer is expected. They confirm the message, or its
   // sender would wait for Config::retain and then report it as undelivered.
-  if (consumers.empty() && !is_published && !core_.receiver().needs_consumer(record)) {
-    return deliver(now, {.record = record, .window = observer_window(record.flow), .is_lent = true},
+  if (consumers.empty() && !is_published && !core_.receiver().needs_consumer(parcel)) {
+    return deliver(now, {.parcel = parcel, .window = observer_window(parcel.flow), .is_lent = true},
                    observers);
   }
-  if (!observers.empty() && record.observed != record.kAll) {
-    OpenRecord copy{.record = record, .window = observer_window(record.flow), .needs_ack = false};
+  if (!observers.empty() && parcel.observed != parcel.kAll) {
+    OpenParcel copy{.parcel = parcel, .window = observer_window(parcel.flow), .needs_ack = false};
     // An observer is subject to neither the order nor the count of deliveries.
-    copy.record.durable = {record.durable.id, record.durable.deliveries};
+    copy.parcel.durable = {parcel.durable.id, parcel.durable.deliveries};
     deliver(now, std::move(copy), observers);
-    record.observed = record.kAll;
+    parcel.observed = parcel.kAll;
   }
-  if (consumers.empty() && is_published) return core_.receiver().acknowledge(record);
-  if (consumers.empty()) return core_.receiver().set_aside(now, std::move(record));
-  // The consumers get the whole record, including the messages that earlier observers have seen.
-  if (record.observed != record.kAll) record.observed = 0;
+  if (consumers.empty() && is_published) return core_.receiver().acknowledge(parcel);
+  if (consumers.empty()) return core_.receiver().set_aside(now, std::move(parcel));
+  // The consumers get the whole parcel, including the messages that earlier observers have seen.
+  if (parcel.observed != parcel.kAll) parcel.observed = 0;
   auto candidates = consumers;
-  if (record.durable && !narrow_for_job(now, record, candidates))
-    return core_.receiver().reject(record, wire::MessageNack::Code::kOverloaded);
-  if (!record.is_request() && !record.is_to_any())
-    return deliver(now, {std::move(record)}, consumers);
-  Subscriber* const chosen = choose_responder(now, candidates, record.flow);
-  deliver(now, {std::move(record)}, {chosen});
+  if (parcel.durable && !narrow_for_job(now, parcel, candidates))
+    return core_.receiver().reject(parcel, wire::MessageNack::Code::kOverloaded);
+  if (!parcel.is_request() && !parcel.is_to_any())
+    return deliver(now, {std::move(parcel)}, consumers);
+  Subscriber* const chosen = choose_responder(now, candidates, parcel.flow);
+  deliver(now, {std::move(parcel)}, {chosen});
 }
 
 void Distributor::deliver_datagram(Instant now, const node::DatagramReceived& datagram) {
@@ -273,42 +273,42 @@ void Distributor::deliver_datagram(Instant now, const node::DatagramReceived& da
   const node::Flow flow{datagram.from, {KcpStreamKind::kMessages, datagram.channel, kDatagramFlow}};
   auto [recipients, observers] = subscribers_of({KcpStreamKind::kMessages, datagram.channel});
   recipients.insert(recipients.end(), observers.begin(), observers.end());
-  deliver(now, {.record = {.flow = flow, .buffer = batch, .data = *batch}, .needs_ack = false},
+  deliver(now, {.parcel = {.flow = flow, .buffer = batch, .data = *batch}, .needs_ack = false},
           recipients);
 }
 
-void Distributor::deliver(Instant now, OpenRecord next,
+void Distributor::deliver(Instant now, OpenParcel next,
                           const std::vector<Subscriber*>& subscribers) {
-  const auto open = std::make_shared<OpenRecord>(std::move(next));
-  const node::IncomingRecord& record = open->record;
+  const auto open = std::make_shared<OpenParcel>(std::move(next));
+  const node::IncomingParcel& parcel = open->parcel;
   const node::Flow& window = open->window;
   const ConstBytes data = window.key.stream == kObserverFlow
-                              ? wire::skip_messages(record.data, record.observed)
-                              : record.data;
+                              ? wire::skip_messages(parcel.data, parcel.observed)
+                              : parcel.data;
   // Decided in advance, since the subscriptions of one program share its window.
   auto recipients = subscribers;
   std::erase_if(recipients, [&](Subscriber* subscriber) {
     const std::size_t lag_max =
         window.key.stream == kDatagramFlow ? kMessageWindowBytes : kCallWindowBytes;
     if (has_capacity(*subscriber, window, lag_max)) return false;
-    subscriber->missed += record.is_call() ? 1 : wire::count_messages(data);
+    subscriber->missed += parcel.is_call() ? 1 : wire::count_messages(data);
     clients_.at(subscriber->client).with_missed.insert(subscriber->id);
     return true;
   });
-  // resume() takes a record only if some subscription has space, but that need not be the one that
+  // resume() takes a parcel only if some subscription has space, but that need not be the one that
   // was chosen for it. Copies and datagrams are not flow-controlled at all.
   if (recipients.empty()) {
-    if (open->is_lent) return core_.receiver().set_aside(now, record);
-    if (open->needs_ack && record.is_call())
-      core_.receiver().reject(record, wire::MessageNack::Code::kOverloaded);
+    if (open->is_lent) return core_.receiver().set_aside(now, parcel);
+    if (open->needs_ack && parcel.is_call())
+      core_.receiver().reject(parcel, wire::MessageNack::Code::kOverloaded);
     return;
   }
   open->is_incomplete = recipients.size() < subscribers.size();
-  ++flows_[window].open_records;
-  if (open->is_lent) ++flows_[window].lent_records;
-  if (record.durable && record.is_to_any()) ++flows_[window].unordered_records;
+  ++flows_[window].open_parcels;
+  if (open->is_lent) ++flows_[window].lent_parcels;
+  if (parcel.durable && parcel.is_to_any()) ++flows_[window].unordered_parcels;
   // One subscriber's acknowledgment must not let the message expire for another.
-  const bool may_expire = record.is_call() && open->needs_ack && recipients.size() == 1;
+  const bool may_expire = parcel.is_call() && open->needs_ack && recipients.size() == 1;
   for (Subscriber* subscriber : recipients) {
     Client& client = clients_.at(subscriber->client);
     ++last_delivery_;
@@ -317,63 +317,63 @@ void Distributor::deliver(Instant now, OpenRecord next,
     client.deliveries.emplace(
         last_delivery_,
         OpenDelivery{open, subscriber->id, subscriber->is_observer, subscriber->max_running_time});
-    if (record.durable && !subscriber->is_observer)
-      open_job(now, *subscriber, record, last_delivery_);
-    client.windows(subscriber->is_observer).add(window, delivery_cost(record));
-    if (record.is_request())
-      requests_.insert({record.flow.peer, record.id, subscriber->client, last_delivery_});
+    if (parcel.durable && !subscriber->is_observer)
+      open_job(now, *subscriber, parcel, last_delivery_);
+    client.windows(subscriber->is_observer).add(window, delivery_cost(parcel));
+    if (parcel.is_request())
+      requests_.insert({parcel.flow.peer, parcel.id, subscriber->client, last_delivery_});
     notify_(subscriber->client,
             Deliver{.delivery = last_delivery_,
                     .subscription = subscriber->id,
-                    .from = record.flow.peer,
-                    .from_name = peer_name(core_, now, record.flow.peer),
-                    .channel = record.flow.key.channel,
-                    .is_call = record.is_call(),
-                    .deadline = may_expire ? *record.deadline : now + kTimeoutMax,
-                    .durable = record.durable,
-                    .buffer = record.buffer,
-                    .offset = record.buffer->size() - data.size(),
-                    .headers = record.headers,
-                    .accepts_headers = record.accepts_headers});
+                    .from = parcel.flow.peer,
+                    .from_name = peer_name(core_, now, parcel.flow.peer),
+                    .channel = parcel.flow.key.channel,
+                    .is_call = parcel.is_call(),
+                    .deadline = may_expire ? *parcel.deadline : now + kTimeoutMax,
+                    .durable = parcel.durable,
+                    .buffer = parcel.buffer,
+                    .offset = parcel.buffer->size() - data.size(),
+                    .headers = parcel.headers,
+                    .accepts_headers = parcel.accepts_headers});
   }
 }
 
 // --- Settlement
 
-std::optional<node::IncomingRecord> Distributor::take_request(Instant now, ClientId client,
+std::optional<node::IncomingParcel> Distributor::take_request(Instant now, ClientId client,
                                                               std::uint64_t delivery,
                                                               const wire::Reply& reply) {
   const auto& deliveries = clients_[client].deliveries;
   const auto it = deliveries.find(delivery);
-  if (it == deliveries.end() || !it->second.open->record.is_request()) return std::nullopt;
+  if (it == deliveries.end() || !it->second.open->parcel.is_request()) return std::nullopt;
   const auto open = it->second.open;
   open->needs_ack = false;
   settle(now, client, {delivery, outcome_of(reply)});
-  return std::move(open->record);
+  return std::move(open->parcel);
 }
 
 bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   Client& state = clients_[client];
   const auto entry = state.deliveries.extract(command.delivery);
   if (entry.empty()) return false;
-  OpenRecord& open = *entry.mapped().open;
+  OpenParcel& open = *entry.mapped().open;
   const node::Flow& flow = open.window;
-  if (open.record.is_request())
-    requests_.erase({flow.peer, open.record.id, client, command.delivery});
+  if (open.parcel.is_request())
+    requests_.erase({flow.peer, open.parcel.id, client, command.delivery});
   const bool was_full = state.consumed.total_usage() >= kProgramBytesMax;
-  state.windows(entry.mapped().is_to_observer).remove(flow, delivery_cost(open.record));
+  state.windows(entry.mapped().is_to_observer).remove(flow, delivery_cost(open.parcel));
   if (entry.mapped().is_job()) close_job(now, client, entry.mapped(), command);
   const auto subscriber = state.subscribers.find(entry.mapped().subscription);
   if (subscriber != state.subscribers.end()) {
     --subscriber->second.open_deliveries;
-    count_outcome(now, subscriber->second, open.record, command.outcome);
+    count_outcome(now, subscriber->second, open.parcel, command.outcome);
   }
   for (const std::uint64_t id : std::exchange(state.with_missed, {}))
     notify_(client, Missed{id, std::exchange(state.subscribers.at(id).missed, 0)});
 
   open.pending.erase(std::ranges::find(open.pending, client));
   // One consumer of a durable message must not hide the failure of another.
-  const bool needs_all = static_cast<bool>(open.record.durable);
+  const bool needs_all = static_cast<bool>(open.parcel.durable);
   open.result.outcome = std::max(open.result.outcome, command.outcome);
   open.is_incomplete |= command.outcome != Outcome::kHandled;
   if (needs_all && open.is_incomplete && open.result.outcome == Outcome::kHandled)
@@ -388,46 +388,46 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
 
   FlowState& flow_state = flows_.at(flow);
   const bool is_blocked = flow_state.is_blocked;
-  if (open.pending.empty() && open.is_lent) --flow_state.lent_records;
-  if (open.pending.empty() && open.record.durable && open.record.is_to_any())
-    --flow_state.unordered_records;
-  if (open.pending.empty() && --flow_state.open_records == 0) flows_.erase(flow);
+  if (open.pending.empty() && open.is_lent) --flow_state.lent_parcels;
+  if (open.pending.empty() && open.parcel.durable && open.parcel.is_to_any())
+    --flow_state.unordered_parcels;
+  if (open.pending.empty() && --flow_state.open_parcels == 0) flows_.erase(flow);
   if (was_full) {
     core_.receiver().schedule_review();  // other flows are waiting too
   } else if (is_blocked) {
-    resume(now, open.record.flow);
+    resume(now, open.parcel.flow);
   }
   return true;
 }
 
-// Whatever the observers have done, the record stays available to a consumer.
-void Distributor::finish_observed(Instant now, const OpenRecord& open) {
+// Whatever the observers have done, the parcel stays available to a consumer.
+void Distributor::finish_observed(Instant now, const OpenParcel& open) {
   node::MessageReceiver& receiver = core_.receiver();
-  node::IncomingRecord record = open.record;
+  node::IncomingParcel parcel = open.parcel;
   if (open.result.outcome == Outcome::kHandled) {
-    receiver.acknowledge(record);
-    record.is_confirmed = true;
-    if (record.is_call()) record.deadline = now + kTimeoutMax;  // its sender no longer waits
+    receiver.acknowledge(parcel);
+    parcel.is_confirmed = true;
+    if (parcel.is_call()) parcel.deadline = now + kTimeoutMax;  // its sender no longer waits
   }
-  if (open.is_denied) return receiver.reject(record, wire::MessageNack::Code::kDenied);
+  if (open.is_denied) return receiver.reject(parcel, wire::MessageNack::Code::kDenied);
   if (open.result.outcome == Outcome::kDeclined && flows_.at(open.window).is_draining) {
-    if (!record.is_call()) record.observed += static_cast<std::uint32_t>(open.result.handled);
-    if (record.is_call() || record.observed < wire::count_messages(record.data))
-      return receiver.put_back(now, std::move(record));  // for the next observer too
+    if (!parcel.is_call()) parcel.observed += static_cast<std::uint32_t>(open.result.handled);
+    if (parcel.is_call() || parcel.observed < wire::count_messages(parcel.data))
+      return receiver.put_back(now, std::move(parcel));  // for the next observer too
   }
-  receiver.set_aside(now, std::move(record));
+  receiver.set_aside(now, std::move(parcel));
 }
 
-void Distributor::send_ack(Instant now, const OpenRecord& open) {
+void Distributor::send_ack(Instant now, const OpenParcel& open) {
   using Code = wire::MessageNack::Code;
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;
   if (open.is_lent) return finish_observed(now, open);
-  if (outcome == Outcome::kHandled) return receiver.acknowledge(open.record);
-  if (outcome == Outcome::kFailed) return receiver.reject(open.record, Code::kHandlerFailed);
-  if (outcome == Outcome::kRejected) return receiver.reject(open.record, Code::kRejected);
-  if (outcome == Outcome::kShed) return receiver.reject(open.record, Code::kOverloaded);
-  node::IncomingRecord rest = open.record;
+  if (outcome == Outcome::kHandled) return receiver.acknowledge(open.parcel);
+  if (outcome == Outcome::kFailed) return receiver.reject(open.parcel, Code::kHandlerFailed);
+  if (outcome == Outcome::kRejected) return receiver.reject(open.parcel, Code::kRejected);
+  if (outcome == Outcome::kShed) return receiver.reject(open.parcel, Code::kOverloaded);
+  node::IncomingParcel rest = open.parcel;
   if (!rest.is_call()) {
     rest.data = wire::skip_messages(rest.data, open.result.handled);
     rest.handled += static_cast<std::uint32_t>(open.result.handled);
@@ -438,7 +438,7 @@ void Distributor::send_ack(Instant now, const OpenRecord& open) {
   if (outcome == Outcome::kAborted) return receiver.reject(rest, Code::kAborted);
   if (open.is_canceled || (rest.is_call() && *rest.deadline <= now)) return;  // nobody waits
   if (open.is_recalled) return receiver.reject(rest, Code::kReturned);
-  // The subscription has ended without handling the record. Requests have no order, and a draining
+  // The subscription has ended without handling the parcel. Requests have no order, and a draining
   // flow has delivered nothing since, so the next subscriber can have it.
   if (rest.is_request() || flows_.at(open.window).is_draining)
     return receiver.put_back(now, std::move(rest));

@@ -1,12 +1,12 @@
 // Passes each incoming message to all matching subscriptions of the Broker's clients. A request, or
-// a message to `@any`, goes to one consumer. Keeps the record until they have settled it, and then
+// a message to `@any`, goes to one consumer. Keeps the parcel until they have settled it, and then
 // tells the node.
 //
-// Guarantees: the sender gets at most one final response for a record, however many subscriptions
+// Guarantees: the sender gets at most one final response for a parcel, however many subscriptions
 // have it. An ordinary message is confirmed once one program has handled it, and a durable message
 // once all of its recipients have. A subscription that falls behind is told how much it has missed.
 //
-// The fastest consumer sets the rate. While none has window space for a flow, its records stay in
+// The fastest consumer sets the rate. While none has window space for a flow, its parcels stay in
 // their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
 // no consumer is expected is an ordinary message *lent* to them: they confirm it, and the node
 // still holds it for a consumer.
@@ -38,7 +38,7 @@ class Distributor {
   void begin(Instant now, ClientId client, std::uint64_t delivery);
   void handle_alive(Instant now, ClientId client);
   // Ends the delivery of a request. The caller must send the reply.
-  std::optional<node::IncomingRecord> take_request(Instant now, ClientId client,
+  std::optional<node::IncomingParcel> take_request(Instant now, ClientId client,
                                                    std::uint64_t delivery,
                                                    const wire::Reply& reply);
   // Tells the senders that the outcome of the client's deliveries is unknown.
@@ -63,10 +63,10 @@ class Distributor {
   struct Subscribers {
     std::vector<Subscriber*> consumers, observers;
   };
-  // A record that was taken from the node. Its OpenDeliveries, one per subscription, share it.
-  struct OpenRecord {
-    node::IncomingRecord record;
-    node::Flow window = record.flow;     // observers and datagrams have their own
+  // A parcel that was taken from the node. Its OpenDeliveries, one per subscription, share it.
+  struct OpenParcel {
+    node::IncomingParcel parcel;
+    node::Flow window = parcel.flow;     // observers and datagrams have their own
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_ack = true;
@@ -78,12 +78,12 @@ class Distributor {
     bool is_recalled = false;
   };
   struct OpenDelivery {
-    std::shared_ptr<OpenRecord> open;
+    std::shared_ptr<OpenParcel> open;
     std::uint64_t subscription = 0;
     bool is_to_observer = false;
     Nanoseconds max_running_time = {};  // zero once its timer has started
     bool is_overdue = false;
-    bool is_job() const { return !is_to_observer && open->record.durable; }
+    bool is_job() const { return !is_to_observer && open->parcel.durable; }
   };
   struct Client {
     std::map<std::uint64_t, Subscriber> subscribers;
@@ -105,17 +105,17 @@ class Distributor {
     friend auto operator<=>(const OpenRequest&, const OpenRequest&) = default;
   };
   struct FlowState {
-    std::size_t open_records = 0;
-    std::size_t lent_records = 0;
-    std::size_t unordered_records = 0;  // durable messages to `@any`
-    bool is_blocked = false;            // more records may be waiting
-    // Set when the last consumer or observer leaves with records open. The flow then pauses until
+    std::size_t open_parcels = 0;
+    std::size_t lent_parcels = 0;
+    std::size_t unordered_parcels = 0;  // durable messages to `@any`
+    bool is_blocked = false;            // more parcels may be waiting
+    // Set when the last consumer or observer leaves with parcels open. The flow then pauses until
     // they are settled, so that the next subscriber gets the unhandled ones first.
     bool is_draining = false;
   };
   // The durable messages of one producer and channel.
   struct JobFlow {
-    std::map<std::pair<std::uint64_t, std::uint64_t>, ClientId> jobs;  // by record and delivery
+    std::map<std::pair<std::uint64_t, std::uint64_t>, ClientId> jobs;  // by parcel and delivery
     node::JobCredit granted;
     Instant last_used;
     bool is_to_any = false;     // the latest of them
@@ -126,27 +126,27 @@ class Distributor {
   bool has_capacity(const Subscriber& subscriber, const node::Flow& flow, std::size_t window) const;
   Subscriber* choose_responder(Instant now, const std::vector<Subscriber*>& responders,
                                const node::Flow& flow);
-  void count_outcome(Instant now, const Subscriber& responder, const node::IncomingRecord& record,
+  void count_outcome(Instant now, const Subscriber& responder, const node::IncomingParcel& parcel,
                      Settle::Outcome outcome);
   void resume(Instant now, const node::Flow& flow);
-  void distribute(Instant now, node::IncomingRecord record, const Subscribers& subscribers);
+  void distribute(Instant now, node::IncomingParcel parcel, const Subscribers& subscribers);
   void recall_from_observers(Instant now);
-  void deliver(Instant now, OpenRecord next, const std::vector<Subscriber*>& subscribers);
+  void deliver(Instant now, OpenParcel next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
   void retract_denied(const node::AccessReduced& change);
   void cancel_requests(const node::RequestCanceled& canceled);
-  void finish_observed(Instant now, const OpenRecord& open);
-  void send_ack(Instant now, const OpenRecord& open);
+  void finish_observed(Instant now, const OpenParcel& open);
+  void send_ack(Instant now, const OpenParcel& open);
 
   bool is_stuck(const Subscriber& subscriber) const;
   void keep_usable(Instant now, const node::Flow& flow, std::vector<Subscriber*>& consumers) const;
-  bool narrow_for_job(Instant now, const node::IncomingRecord& job,
+  bool narrow_for_job(Instant now, const node::IncomingParcel& job,
                       std::vector<Subscriber*>& consumers) const;
-  void open_job(Instant now, Subscriber& consumer, const node::IncomingRecord& job,
+  void open_job(Instant now, Subscriber& consumer, const node::IncomingParcel& job,
                 std::uint64_t delivery);
   void close_job(Instant now, ClientId client, const OpenDelivery& delivery, const Settle& command);
   void forget_job(Instant now, ClientId client, std::uint64_t delivery,
-                  const node::IncomingRecord& job);
+                  const node::IncomingParcel& job);
   void abandon_job(Instant now, ClientId client, std::uint64_t delivery,
                    wire::MessageNack::Code code);
   void time_out_job(Instant now, ClientId client, std::uint64_t delivery);
@@ -163,7 +163,7 @@ class Distributor {
   const Notify notify_;
   std::map<ClientId, Client> clients_;
   node::PatternMap<std::vector<Subscriber*>> subscribers_;
-  std::map<node::Flow, FlowState> flows_;    // those with open records
+  std::map<node::Flow, FlowState> flows_;    // those with open parcels
   node::Selector<std::uint64_t> selector_;   // by Subscriber::serial
   std::set<OpenRequest> requests_;           // the deliveries that can still be canceled
   std::map<node::Flow, JobFlow> job_flows_;  // those that have jobs or wait for a free slot

@@ -269,7 +269,7 @@ bool is_valid(const Send& send) {
 bool is_valid(const Call& call) {
   return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
          call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
-         !(call.sends_record() && !is_valid_channel(call.channel)) &&
+         !(call.sends_parcel() && !is_valid_channel(call.channel)) &&
          call.data->size() + call.headers.size() <= wire::kMessageBytesMax &&
          wire::is_valid_header_block(call.headers) &&
          call.durable.id.size() <= wire::kDurableIdBytesMax;

@@ -15,7 +15,7 @@
 #include "api/broker/stream_protocol.h"
 #include "api/broker/watch_protocol.h"
 #include "base/instant.h"
-#include "proto/wire/record.h"
+#include "proto/wire/parcel.h"
 
 namespace ginnel::broker {
 
@@ -34,7 +34,7 @@ inline constexpr Nanoseconds kKvRetryDelay = 1s;
 
 // --- Flow control
 //
-// A record occupies a window of its sending program, and later one of its receiving program, until
+// A parcel occupies a window of its sending program, and later one of its receiving program, until
 // it has been handled. Both sides use the same windows, per peer and channel.
 
 inline constexpr std::size_t kMessageWindowBytes = std::size_t{4} << 20;
@@ -44,14 +44,14 @@ inline constexpr std::size_t kCallWindowBytes = std::size_t{32} << 20;
 // kReducedWindowBytes, so that stalled channels leave space for the others.
 inline constexpr std::size_t kProgramBytesMax = std::size_t{96} << 20;
 inline constexpr std::size_t kReducedWindowBytes = std::size_t{64} << 10;
-// Like wire::kRecordOverheadBytes, for a call.
+// Like wire::kParcelOverheadBytes, for a call.
 inline constexpr std::size_t kCallOverheadBytes = 2048;
 
 struct WindowUsage {
   std::size_t window_bytes = 0;
   std::size_t program_bytes = 0;
 };
-// A window that is not full accepts a record of any size, or small ones could starve a large one.
+// A window that is not full accepts a parcel of any size, or small ones could starve a large one.
 constexpr bool fits_window(WindowUsage usage, std::size_t window, std::size_t size) {
   if (usage.program_bytes > kProgramBytesMax / 2) window = kReducedWindowBytes;
   return usage.program_bytes + size <= kProgramBytesMax && usage.window_bytes < window;
@@ -120,7 +120,7 @@ struct Call {
   bool reports_acceptance = false;  // with Progressed; see node::Outgoing
   std::string headers = {};         // a header block
 
-  bool sends_record() const {
+  bool sends_parcel() const {
     return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
   }
 };
@@ -140,7 +140,7 @@ struct Begin {
 };
 // Ends a Deliver.
 struct Settle {
-  // If several subscriptions got the record, the greatest value counts.
+  // If several subscriptions got the parcel, the greatest value counts.
   enum class Outcome : std::uint8_t {
     kDeclined,
     kShed,
@@ -202,7 +202,7 @@ struct Deliver {
   Payload buffer;
   std::uint64_t offset = 0;
   std::string headers = {};     // of a call, as a header block
-  bool accepts_headers = true;  // see node::IncomingRecord
+  bool accepts_headers = true;  // see node::IncomingParcel
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
 // The sender has lost its access, so the client must decline its queued deliveries.

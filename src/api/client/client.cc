@@ -147,7 +147,7 @@ std::uint64_t Client::start(broker::Call call, CallTable::Done done, const Cance
                                        Kind::kSubscriptionsVersion, Kind::kVisible};
   if (std::ranges::count(kWithoutChannel, call.kind) == 0)
     error = check_arguments(call.peer, call.channel, call.data->size());
-  if (!error && call.sends_record() && call.channel.ends_with('*'))
+  if (!error && call.sends_parcel() && call.channel.ends_with('*'))
     error = prefix_destination_error();
   if (!error) return calls_->start(std::move(call), std::move(done), token);
   done({0, std::move(error)});

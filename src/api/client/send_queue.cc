@@ -129,7 +129,7 @@ ByteVector& SendQueue::batch_for(Windows::iterator window, std::size_t size) {
 
 void SendQueue::add_batch(Windows::iterator window, broker::Payload bytes, std::uint64_t delivery) {
   const auto& [kind, peer, channel] = window->first;
-  charge(window, bytes->size() + wire::kRecordOverheadBytes);
+  charge(window, bytes->size() + wire::kParcelOverheadBytes);
   batches_.emplace_hint(batches_.end(), ++last_call_, Batch{window, bytes});
   commands_.emplace_back(broker::Send{last_call_, kind, peer, channel, std::move(bytes), delivery});
 }
@@ -150,7 +150,7 @@ void SendQueue::release(Windows::iterator window, std::size_t cost) {
 Result<void, Error> SendQueue::call(broker::Call command) {
   auto lock = lock_if_open();
   if (!lock) return Fail(lock.error());
-  if (command.sends_record()) {
+  if (command.sends_parcel()) {
     const std::size_t cost =
         command.data->size() + command.headers.size() + broker::kCallOverheadBytes;
     const auto window = find_window(kCallKind, command.peer, command.channel);
@@ -224,7 +224,7 @@ void SendQueue::handle(const broker::Settled& settled) {
         std::min(state.min_reply_time, executor_->now() - state.replies_queued_at.front());
     state.replies_queued_at.pop_front();
   }
-  release(window, bytes->size() + wire::kRecordOverheadBytes);
+  release(window, bytes->size() + wire::kParcelOverheadBytes);
   const bool is_awaited = settled.call <= awaited_;
   unblock(lock);
   if (is_awaited) executor_->notify();

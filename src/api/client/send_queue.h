@@ -36,7 +36,7 @@ class SendQueue {
                             const wire::Reply& reply);
   // How long the oldest reply to this requester has been queued behind others, or zero.
   Nanoseconds reply_delay(Instant now, const broker::Deliver& request) const;
-  // A call that sends a record occupies its window until finish_call().
+  // A call that sends a parcel occupies its window until finish_call().
   Result<void, Error> call(broker::Call command);
   void finish_call(std::uint64_t call);
   // Removes a call that a hung daemon has not taken yet.

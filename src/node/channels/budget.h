@@ -48,7 +48,7 @@ inline constexpr std::uint16_t kFirstWindowSegments = 1024;
 inline constexpr std::size_t kQueueEntryOverheadBytes = 96;
 
 inline constexpr std::size_t kLargestMessageBytes =
-    wire::kRecordBytesMax + wire::kMessageHeaderBytes;
+    wire::kParcelBytesMax + wire::kMessageHeaderBytes;
 // Available to each peer in each direction, even when the node's budget is exhausted.
 inline constexpr std::size_t kPeerGuaranteedBytes = std::size_t{256} << 10;
 // Per-peer limit in each direction. Fits the largest message alongside unconsumed small ones.

@@ -189,7 +189,7 @@ TEST_F(BudgetTest, SmallMessagesPassWhenBudgetIsReserved) {
 
 TEST_F(BudgetTest, ReleasesStalledReservation) {
   Peer& mallory = add_peer();
-  send_header_only(mallory, 1, wire::kRecordBytesMax);
+  send_header_only(mallory, 1, wire::kParcelBytesMax);
   EXPECT_EQ(node_.used(), kLargestMessageBytes);
   EXPECT_TRUE(run(3 * kStallTimeout, [&] { return node_.used() <= wire::kMessageHeaderBytes; }));
 }

@@ -122,7 +122,7 @@ class Channels {
   };
   enum class SendError : std::uint8_t {
     kWouldBlock,      // wait for KcpStreamWritable
-    kTooLarge,        // exceeds wire::kRecordBytesMax
+    kTooLarge,        // exceeds wire::kParcelBytesMax
     kBadChannel,      // the name is empty or longer than 64 bytes
     kTooManyStreams,  // all are busy; wait for any KcpStreamWritable
   };

@@ -301,21 +301,21 @@ TEST_F(ChannelsTest, RetransmitsImmediatelyOnPathChange) {
 
 TEST_F(ChannelsTest, EmptyChannelAcceptsOneMaxSizeMessage) {
   consume_all_at_b();
-  const ByteVector largest = filled(wire::kRecordBytesMax, 3);
+  const ByteVector largest = filled(wire::kParcelBytesMax, 3);
   ASSERT_TRUE(send("bulk", largest));
   const auto more = a_->channels->send("bulk", 0, bytes_of("x"));
   ASSERT_FALSE(more);
   EXPECT_EQ(more.error(), Channels::SendError::kWouldBlock);
   ASSERT_TRUE(run(120s, [&] { return received_.size() == 1; }));
   EXPECT_EQ(received_[0].second, largest);
-  const auto larger = a_->channels->send("bulk", 0, filled(wire::kRecordBytesMax + 1, 3));
+  const auto larger = a_->channels->send("bulk", 0, filled(wire::kParcelBytesMax + 1, 3));
   ASSERT_FALSE(larger);
   EXPECT_EQ(larger.error(), Channels::SendError::kTooLarge);
 }
 
 TEST_F(ChannelsTest, BulkMessageDoesNotDelayOtherChannel) {
   consume_all_at_b();
-  ASSERT_TRUE(send("bulk", filled(wire::kRecordBytesMax, 3)));
+  ASSERT_TRUE(send("bulk", filled(wire::kParcelBytesMax, 3)));
   run(100ms);
   ASSERT_TRUE(received_.empty());
   ASSERT_TRUE(send("chat", bytes_of("now")));

@@ -58,7 +58,7 @@ struct Undelivered {
 struct BatchSettled {
   std::uint64_t call = 0;
 };
-// Records that applications have taken may no longer be allowed.
+// Parcels that applications have taken may no longer be allowed.
 struct AccessReduced {
   std::optional<Id> evicted;  // unset if the access rules have changed
 };

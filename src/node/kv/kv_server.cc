@@ -137,30 +137,30 @@ void KvServer::serve(Instant now, const Flow& flow) {
   }
   while (has_reply_space(client) && !paused_.deadline(flow) &&
          client.jobs < (running_bytes_ > kKvHubBytesMax ? 1 : kKvClientJobsMax)) {
-    const auto record = receiver_.take(now, flow.peer, flow.key.channel, flow.key.kind);
-    if (!record) return;
-    handle_request(now, *record);
+    const auto parcel = receiver_.take(now, flow.peer, flow.key.channel, flow.key.kind);
+    if (!parcel) return;
+    handle_request(now, *parcel);
   }
 }
 
-void KvServer::handle_request(Instant now, const IncomingRecord& record) {
-  const std::size_t bytes = record.data.size();
+void KvServer::handle_request(Instant now, const IncomingParcel& parcel) {
+  const std::size_t bytes = parcel.data.size();
   auto request =
-      out_.parsed(bytes <= kv::kMessageBytesMax ? kv::parse_request(record.data) : std::nullopt);
+      out_.parsed(bytes <= kv::kMessageBytesMax ? kv::parse_request(parcel.data) : std::nullopt);
   if (!request) {
-    charge_denial(now, record);
-    return receiver_.reject(record, MessageReceiver::Code::kDenied);
+    charge_denial(now, parcel);
+    return receiver_.reject(parcel, MessageReceiver::Code::kDenied);
   }
   is_used_ = true;
-  if (const auto rejection = check(now, record.flow.peer, *request)) {
-    charge_denial(now, record);
-    return reply(now, record.flow, record.id, *rejection);
+  if (const auto rejection = check(now, parcel.flow.peer, *request)) {
+    charge_denial(now, parcel);
+    return reply(now, parcel.flow, parcel.id, *rejection);
   }
   if (std::holds_alternative<kv::Changes>(request->operation))
-    return add_poll(now, record, *std::move(request));
-  const Running job{record.flow, record.id, bytes + wire::kRecordOverheadBytes,
+    return add_poll(now, parcel, *std::move(request));
+  const Running job{parcel.flow, parcel.id, bytes + wire::kParcelOverheadBytes,
                     std::holds_alternative<kv::Write>(request->operation)};
-  ++clients_[record.flow].jobs;
+  ++clients_[parcel.flow].jobs;
   running_bytes_ += job.bytes;
   running_[++last_ticket_] = job;
   jobs_.push_back({last_ticket_, request->store, std::move(request->operation)});
@@ -168,12 +168,12 @@ void KvServer::handle_request(Instant now, const IncomingRecord& record) {
 
 // The backend paces the requests that it serves, but nothing else would pace those that are
 // refused.
-void KvServer::charge_denial(Instant now, const IncomingRecord& record) {
-  const Id& peer = record.flow.peer;
+void KvServer::charge_denial(Instant now, const IncomingParcel& parcel) {
+  const Id& peer = parcel.flow.peer;
   work_.charge(now, peer, WorkClass::kUrgent,
-               2 * work_cost::kMessage + work_cost::copied(record.data.size()));
+               2 * work_cost::kMessage + work_cost::copied(parcel.data.size()));
   if (work_.is_exhausted(now, peer, WorkClass::kUrgent))
-    paused_.set(record.flow, work_.ready_at(peer, WorkClass::kUrgent));
+    paused_.set(parcel.flow, work_.ready_at(peer, WorkClass::kUrgent));
 }
 
 void KvServer::probe() {
@@ -206,18 +206,18 @@ void KvServer::handle_result(std::uint64_t ticket, kv::Response response) {
 
 // --- Watches
 
-void KvServer::add_poll(Instant now, const IncomingRecord& record, kv::Request request) {
+void KvServer::add_poll(Instant now, const IncomingParcel& parcel, kv::Request request) {
   if (!log_.is_current()) probe();
-  Client& client = clients_[record.flow];
+  Client& client = clients_[parcel.flow];
   const Nanoseconds wait =
       kv::is_long_poll(request.operation) ? kKvPollTimeout - kKvTickInterval : kKvCatchUpTimeout;
-  Poll poll{record.id, std::move(request), now + wait};
+  Poll poll{parcel.id, std::move(request), now + wait};
   if (log_.advance(poll.query()))
-    return reply(now, record.flow, record.id, log_.answer(poll.query()));
+    return reply(now, parcel.flow, parcel.id, log_.answer(poll.query()));
   client.waiting.push_back(std::move(poll));
   if (client.waiting.size() <= kKvClientPollsMax) return;
   // The oldest one most likely belongs to a watch that has ended.
-  reply(now, record.flow, client.waiting.front().id,
+  reply(now, parcel.flow, client.waiting.front().id,
         kv::failure(kv::Status::kUnavailable, "this node has over 2048 watches"));
   client.waiting.pop_front();
 }
@@ -256,7 +256,7 @@ bool KvServer::has_reply_space(const Client& client) const {
 
 void KvServer::reply(Instant now, const Flow& to, std::uint64_t id, const kv::Response& response) {
   auto payload = std::make_shared<ByteVector>(wire::encode_reply({.data = kv::encode(response)}));
-  const std::size_t bytes = payload->size() + wire::kRecordOverheadBytes;
+  const std::size_t bytes = payload->size() + wire::kParcelOverheadBytes;
   clients_[to].reply_bytes += bytes;
   reply_bytes_ += bytes;
   replies_[++last_reply_] = {to, bytes};

@@ -49,7 +49,7 @@ class KvServer : Component {
 
  private:
   struct Poll {
-    std::uint64_t id = 0;  // of the request's record
+    std::uint64_t id = 0;  // of the request's parcel
     kv::Request request;
     Instant expiry;
     kv::Changes& query() { return std::get<kv::Changes>(request.operation); }
@@ -71,12 +71,12 @@ class KvServer : Component {
   std::optional<kv::Response> check(Instant now, const Id& from, const kv::Request& request);
   std::optional<kv::Response> check_transfer(const Id& from, const kv::Request& request) const;
   void serve(Instant now, const Flow& flow);
-  void handle_request(Instant now, const IncomingRecord& record);
-  void add_poll(Instant now, const IncomingRecord& record, kv::Request request);
+  void handle_request(Instant now, const IncomingParcel& parcel);
+  void add_poll(Instant now, const IncomingParcel& parcel, kv::Request request);
   void release_polls(const std::function<bool(Poll&)>& is_ready);
   bool has_reply_space(const Client& client) const;
   void reply(Instant now, const Flow& to, std::uint64_t id, const kv::Response& response);
-  void charge_denial(Instant now, const IncomingRecord& record);
+  void charge_denial(Instant now, const IncomingParcel& parcel);
   void probe();
 
   Service<SharedStateAcl> acl_;

@@ -38,8 +38,8 @@ JobCredit MessageSender::unused_credit(const Flow& flow) {
   if (runs_previous_release(flow.peer)) credit.limit = kFixedJobWindow;
   if (const auto it = durable_flows_.find(flow); it != durable_flows_.end())
     credit = it->second.credit.value_or(credit);
-  const auto* records = table_.find_flow(flow.peer, flow.key);
-  const std::uint32_t used = records ? records->durable : 0;
+  const auto* parcels = table_.find_flow(flow.peer, flow.key);
+  const std::uint32_t used = parcels ? parcels->durable : 0;
   return {credit.slots - std::min(used, credit.slots), credit.limit - std::min(used, credit.limit)};
 }
 
@@ -60,12 +60,12 @@ void MessageSender::handle_credit_change(Instant now, const Flow& flow) {
   if (it == durable_flows_.end() || it->second.unaccepted.empty()) return;
   if (unused_credit(flow).limit == 0) return;
   for (const std::uint64_t id : std::exchange(it->second.unaccepted, {})) {
-    if (const Record* record = table_.find(id)) emit(DurableAccepted{record->call});
+    if (const Parcel* parcel = table_.find(id)) emit(DurableAccepted{parcel->call});
   }
 }
 
-void MessageSender::pause_consumer(Instant now, const Record& record) {
-  const auto it = durable_flows_.find({record.peer, record.key()});
+void MessageSender::pause_consumer(Instant now, const Parcel& parcel) {
+  const auto it = durable_flows_.find({parcel.peer, parcel.key()});
   if (it == durable_flows_.end()) return;
   it->second.credit = JobCredit{};
   it->second.forget_at = now + kRejectionPause;
@@ -75,7 +75,7 @@ void MessageSender::pause_consumer(Instant now, const Record& record) {
 
 // A consumer that is dead, or that fails each job at once, always has a free slot, so credit alone
 // would give it the whole backlog. While there is a healthy consumer, the job waits for that one.
-void MessageSender::prefer_healthy(Instant now, const Record& job, Consumers& consumers) const {
+void MessageSender::prefer_healthy(Instant now, const Parcel& job, Consumers& consumers) const {
   prefer(consumers, [&](const ChannelDirectory::Listener& node) {
     const Session* session = find(node.id);
     const bool is_ready = node.id == self_.id || (session && session->is_ready());
@@ -86,7 +86,7 @@ void MessageSender::prefer_healthy(Instant now, const Record& job, Consumers& co
 }
 
 // Leaves the consumers that may get the job. If there is none, makes it wait and returns false.
-bool MessageSender::apply_credit(Instant now, Record& job, Consumers& consumers) {
+bool MessageSender::apply_credit(Instant now, Parcel& job, Consumers& consumers) {
   prefer_healthy(now, job, consumers);
   const KcpStreamKey key = job.key();
   std::erase_if(consumers, [&](const auto& node) { return !unused_credit({node.id, key}).limit; });
@@ -95,12 +95,12 @@ bool MessageSender::apply_credit(Instant now, Record& job, Consumers& consumers)
   return !consumers.empty();
 }
 
-bool MessageSender::has_older_waiting_job(const Record& job) const {
+bool MessageSender::has_older_waiting_job(const Parcel& job) const {
   const auto it = waiting_jobs_.find({job.peer_text, job.channel});
   return it != waiting_jobs_.end() && *it->second.begin() < job.id;
 }
 
-void MessageSender::wait_for_credit(Instant now, Record& job) {
+void MessageSender::wait_for_credit(Instant now, Parcel& job) {
   table_.set_state(job, State::kDetached);
   // Jobs leave this queue in order. If the first one still avoided some consumers, it would keep
   // all the jobs behind it from them too.
@@ -111,7 +111,7 @@ void MessageSender::wait_for_credit(Instant now, Record& job) {
   check_later(now);
 }
 
-void MessageSender::stop_waiting(const Record& job) {
+void MessageSender::stop_waiting(const Parcel& job) {
   const auto it = waiting_jobs_.find({job.peer_text, job.channel});
   if (it == waiting_jobs_.end()) return;
   it->second.erase(job.id);
@@ -126,38 +126,38 @@ void MessageSender::dispatch_jobs(Instant now) {
     for (std::uint64_t previous = 0; waiting_jobs_.contains(key);) {
       const std::uint64_t id = *waiting_jobs_.at(key).begin();
       if (std::exchange(previous, id) == id) break;  // it found no credit
-      Record& job = *table_.find(id);
+      Parcel& job = *table_.find(id);
       stop_waiting(job);
       route(now, job);
     }
   }
 }
 
-// The record is about to be added to its flow.
-void MessageSender::track_durable(Instant now, Record& record) {
-  const Flow flow{record.peer, record.key()};
+// The parcel is about to be added to its flow.
+void MessageSender::track_durable(Instant now, Parcel& parcel) {
+  const Flow flow{parcel.peer, parcel.key()};
   DurableFlow& state = durable_flows_.try_emplace(flow, DurableFlow{{now}}).first->second;
   state.forget_at.reset();
-  record.routed_at = now;
-  record.reported_at.reset();
-  record.is_recalled = false;
+  parcel.routed_at = now;
+  parcel.reported_at.reset();
+  parcel.is_recalled = false;
   check_later(now);
-  if (record.is_to_any()) recall_at_ = recall_at_.value_or(now + kRecallDelay);
-  if (!std::exchange(record.reports_acceptance, false)) return;
+  if (parcel.is_to_any()) recall_at_ = recall_at_.value_or(now + kRecallDelay);
+  if (!std::exchange(parcel.reports_acceptance, false)) return;
   // A named peer's messages are sent regardless of its credit, which only paces their outbox.
   const bool is_known = state.credit || runs_previous_release(flow.peer);
-  if (record.is_to_any() || (is_known && unused_credit(flow).limit > 0)) {
-    emit(DurableAccepted{record.call});
+  if (parcel.is_to_any() || (is_known && unused_credit(flow).limit > 0)) {
+    emit(DurableAccepted{parcel.call});
   } else {
     std::erase_if(state.unaccepted, [this](std::uint64_t id) { return !table_.find(id); });
-    state.unaccepted.push_back(record.id);
+    state.unaccepted.push_back(parcel.id);
   }
 }
 
 // --- Recalling
 
 // Returns the unused credit of the consumers that have a free slot.
-std::size_t MessageSender::idle_capacity(Instant now, const Record& job) {
+std::size_t MessageSender::idle_capacity(Instant now, const Parcel& job) {
   Consumers consumers = subscriptions_.candidates(now, job.peer_text, job.key());
   std::erase_if(consumers, [&](const auto& node) {
     // Compatibility with 0.3: such a consumer cannot take a job with headers, however idle it is.
@@ -190,7 +190,7 @@ void MessageSender::recall_jobs(Instant now) {
 }
 
 // Returns true if the job is on its way back.
-bool MessageSender::recall(Instant now, Record& job) {
+bool MessageSender::recall(Instant now, Parcel& job) {
   const Nanoseconds delay = prefetch_time(receiver_.rtt(job.peer)) +
                             kRecallDelay * (1 << std::min(job.recalls, kRecallDoublingsMax));
   if (now < job.routed_at + delay) {
@@ -213,10 +213,10 @@ bool MessageSender::recall(Instant now, Record& job) {
 
 // --- Reports
 
-void MessageSender::handle_report(Instant now, Record& record) {
-  record.reported_at = now;
+void MessageSender::handle_report(Instant now, Parcel& parcel) {
+  parcel.reported_at = now;
   // Later messages may be waiting in the KCP stream behind this one.
-  if (const auto it = durable_flows_.find({record.peer, record.key()}); it != durable_flows_.end())
+  if (const auto it = durable_flows_.find({parcel.peer, parcel.key()}); it != durable_flows_.end())
     it->second.progress.last_progress = now;
 }
 
@@ -225,22 +225,22 @@ void MessageSender::handle_report(Instant now, Record& record) {
 bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlow& state) {
   const bool is_stale = state.forget_at && *state.forget_at <= now;
   if (is_stale) state.credit.reset();
-  const auto* records = table_.find_flow(flow.peer, flow.key);
-  if (!records || records->durable == 0) {
+  const auto* parcels = table_.find_flow(flow.peer, flow.key);
+  if (!parcels || parcels->durable == 0) {
     state.forget_at = state.forget_at.value_or(now + kCreditLifetime);
     return !is_stale;
   }
-  const auto backlog = table_.of_flow(*records);
+  const auto backlog = table_.of_flow(*parcels);
   update_progress(now, *backlog.front(), state.progress);
-  for (Record* record : backlog) {
-    const bool expects_reports = record->is_to_any() && !runs_previous_release(flow.peer);
+  for (Parcel* parcel : backlog) {
+    const bool expects_reports = parcel->is_to_any() && !runs_previous_release(flow.peer);
     // A message that was never reported may still be in transit, or wait in the KCP stream behind
     // others. Any progress of its flow then counts for it.
-    const Instant since = record->reported_at.value_or(state.progress.last_progress);
-    if (!record->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
+    const Instant since = parcel->reported_at.value_or(state.progress.last_progress);
+    if (!parcel->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
       continue;
-    withdraw(*record);
-    time_out(now, *record);
+    withdraw(*parcel);
+    time_out(now, *parcel);
   }
   return true;
 }

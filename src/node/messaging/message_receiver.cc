@@ -9,23 +9,23 @@ namespace {
 // Beyond this, the consumer that left first is no longer awaited.
 constexpr std::size_t kAwaitedPatternsMax = 1024;
 
-std::size_t held_cost(const IncomingRecord& record) {
-  return record.buffer->size() + record.headers.size() + wire::kRecordOverheadBytes;
+std::size_t held_cost(const IncomingParcel& parcel) {
+  return parcel.buffer->size() + parcel.headers.size() + wire::kParcelOverheadBytes;
 }
 
-// Returns how long a record waits for a subscriber. A call is rejected shortly before its deadline:
+// Returns how long a parcel waits for a subscriber. A call is rejected shortly before its deadline:
 // the rejection tells its sender that it was not handled, whereas a timeout would leave that
 // unknown.
-Nanoseconds hold_time(Instant now, const IncomingRecord& record, Nanoseconds retain) {
+Nanoseconds hold_time(Instant now, const IncomingParcel& parcel, Nanoseconds retain) {
   constexpr Nanoseconds kRejectionLeadMax = 500ms;
   constexpr Nanoseconds kDurableHoldTimePerByte = 60us;  // about 128 kbit/s
-  if (record.is_transient) return 0ns;
-  if (!record.is_call() || record.is_confirmed) return retain;
-  const Nanoseconds remaining = std::max(*record.deadline - now, 0ns);
+  if (parcel.is_transient) return 0ns;
+  if (!parcel.is_call() || parcel.is_confirmed) return retain;
+  const Nanoseconds remaining = std::max(*parcel.deadline - now, 0ns);
   const Nanoseconds time = remaining - std::min(remaining / 4, kRejectionLeadMax);
-  if (!record.durable) return time;
+  if (!parcel.durable) return time;
   // Its outbox sends it again after the rejection, so a large one is worth a longer wait.
-  return std::min(time, retain + std::ssize(record.data) * kDurableHoldTimePerByte);
+  return std::min(time, retain + std::ssize(parcel.data) * kDurableHoldTimePerByte);
 }
 
 }  // namespace
@@ -61,14 +61,14 @@ void MessageReceiver::remove_observer(std::string_view pattern) {
 }
 
 // A publication never waits for a consumer, so observers cannot take it from one.
-bool MessageReceiver::needs_consumer(const IncomingRecord& record) const {
-  if (record.durable || record.is_to_any()) return true;
-  return !record.is_transient && awaited_.matches(record.flow.key);
+bool MessageReceiver::needs_consumer(const IncomingParcel& parcel) const {
+  if (parcel.durable || parcel.is_to_any()) return true;
+  return !parcel.is_transient && awaited_.matches(parcel.flow.key);
 }
 
-bool MessageReceiver::has_taker(const IncomingRecord& record) const {
-  if (record.observed == IncomingRecord::kAll) return subscriptions_.has_consumer(record.flow.key);
-  return subscriptions_.contains(record.flow.key);
+bool MessageReceiver::has_taker(const IncomingParcel& parcel) const {
+  if (parcel.observed == IncomingParcel::kAll) return subscriptions_.has_consumer(parcel.flow.key);
+  return subscriptions_.contains(parcel.flow.key);
 }
 
 // --- Arrival
@@ -76,9 +76,9 @@ bool MessageReceiver::has_taker(const IncomingRecord& record) const {
 void MessageReceiver::handle_arrived(Instant now, const Flow& flow) {
   if (reject_if_blocked(now, flow)) return;
   if (!subscriptions_.contains(flow.key)) {
-    // Nobody would read these records from the KCP stream. Held ones expire, so that their sender
+    // Nobody would read these parcels from the KCP stream. Held ones expire, so that their sender
     // learns that there is no subscriber.
-    while (auto record = read(now, flow)) hold(now, *std::move(record));
+    while (auto parcel = read(now, flow)) hold(now, *std::move(parcel));
   } else if (flow.key.kind == KcpStreamKind::kRequests) {
     emit(RequestReady{flow.peer, flow.key.channel});
   } else {
@@ -86,22 +86,22 @@ void MessageReceiver::handle_arrived(Instant now, const Flow& flow) {
   }
 }
 
-void MessageReceiver::put_back(Instant now, IncomingRecord record) {
-  if (is_stopping_) return reject(record, Code::kStopping);
-  const Flow flow = record.flow;
-  hold(now, std::move(record));
+void MessageReceiver::put_back(Instant now, IncomingParcel parcel) {
+  if (is_stopping_) return reject(parcel, Code::kStopping);
+  const Flow flow = parcel.flow;
+  hold(now, std::move(parcel));
   handle_arrived(now, flow);
 }
 
-void MessageReceiver::set_aside(Instant now, IncomingRecord record) {
-  if (is_stopping_) return reject(record, Code::kStopping);
-  // An observer has confirmed this record, so its sender no longer limits how many follow. With
-  // only an observer on the channel, they would fill the space of records that still await
+void MessageReceiver::set_aside(Instant now, IncomingParcel parcel) {
+  if (is_stopping_) return reject(parcel, Code::kStopping);
+  // An observer has confirmed this parcel, so its sender no longer limits how many follow. With
+  // only an observer on the channel, they would fill the space of parcels that still await
   // delivery.
-  if (record.is_confirmed && held_bytes_.total_usage() + held_cost(record) > kConfirmedBytesMax)
+  if (parcel.is_confirmed && held_bytes_.total_usage() + held_cost(parcel) > kConfirmedBytesMax)
     return;
-  record.observed = IncomingRecord::kAll;
-  hold(now, std::move(record));
+  parcel.observed = IncomingParcel::kAll;
+  hold(now, std::move(parcel));
 }
 
 void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
@@ -116,39 +116,39 @@ void MessageReceiver::handle_datagram(const Session& session, ConstBytes body) {
 // Empties the flow and returns true if no application may receive from it.
 bool MessageReceiver::reject_if_blocked(Instant now, const Flow& flow) {
   if (!is_stopping_ && is_allowed(flow)) return false;
-  while (const auto record = next(now, flow, &HeldFlow::all))
-    reject(*record, is_stopping_ ? Code::kStopping : Code::kDenied);
+  while (const auto parcel = next(now, flow, &HeldFlow::all))
+    reject(*parcel, is_stopping_ ? Code::kStopping : Code::kDenied);
   return true;
 }
 
 // --- Taking
 
-std::optional<IncomingRecord> MessageReceiver::take(Instant now, const Id& from,
+std::optional<IncomingParcel> MessageReceiver::take(Instant now, const Id& from,
                                                     std::string_view channel, KcpStreamKind kind) {
   const Flow flow{from, {kind, std::string(channel)}};
   if (reject_if_blocked(now, flow)) return std::nullopt;
   const auto queue = subscriptions_.has_consumer(flow.key) ? &HeldFlow::all : &HeldFlow::unobserved;
-  while (auto record = next(now, flow, queue)) {
-    if (record->is_call() && *record->deadline <= now) continue;  // its sender has timed out
-    return record;
+  while (auto parcel = next(now, flow, queue)) {
+    if (parcel->is_call() && *parcel->deadline <= now) continue;  // its sender has timed out
+    return parcel;
   }
   return std::nullopt;
 }
 
-std::optional<IncomingRecord> MessageReceiver::next(Instant now, const Flow& flow,
+std::optional<IncomingParcel> MessageReceiver::next(Instant now, const Flow& flow,
                                                     Queue HeldFlow::* queue) {
   const auto ids = held_ids_.find(flow);
   if (ids == held_ids_.end() || (ids->second.*queue).empty()) return read(now, flow);
   return release({flow.peer, (ids->second.*queue).begin()->second});
 }
 
-// Returns the next valid record of the flow's KCP stream.
-std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flow) {
+// Returns the next valid parcel of the flow's KCP stream.
+std::optional<IncomingParcel> MessageReceiver::read(Instant now, const Flow& flow) {
   Session* session = find(flow.peer);
   if (!session || !session->has_streams()) return std::nullopt;
   Channels& channels = *session->messages.channels;
-  // Each record causes an acknowledgment, and those are never dropped. A peer that kept sending
-  // without reading its control stream could thus fill our memory, so its records wait.
+  // Each parcel causes an acknowledgment, and those are never dropped. A peer that kept sending
+  // without reading its control stream could thus fill our memory, so its parcels wait.
   if (channels.control_outstanding() >= kControlWindowBytes) {
     review_later(now);
     return std::nullopt;
@@ -156,17 +156,17 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   while (auto message = channels.take(flow.key)) {
     wake(*session);
     const Payload buffer = pool_.share(std::move(message->data));
-    const auto record = out_.parsed(wire::parse_record(*buffer));
-    if (!record || message->id == 0) continue;
-    const wire::RecordHeader& header = record->header;
-    IncomingRecord out{.flow = flow,
+    const auto parcel = out_.parsed(wire::parse_parcel(*buffer));
+    if (!parcel || message->id == 0) continue;
+    const wire::ParcelHeader& header = parcel->header;
+    IncomingParcel out{.flow = flow,
                        .id = message->id,
                        .is_transient = header.is_transient,
                        .durable = header.durable,
                        .buffer = buffer,
-                       .data = record->payload,
+                       .data = parcel->payload,
                        .arrival = ++arrivals_,
-                       .headers = std::string(record->headers),
+                       .headers = std::string(parcel->headers),
                        .accepts_headers = session->hello.negotiated().is_current()};
     if (header.deadline_ms) out.deadline = channels.to_local(*header.deadline_ms);
     if (out.is_call() || !out.is_request()) return out;
@@ -174,38 +174,38 @@ std::optional<IncomingRecord> MessageReceiver::read(Instant now, const Flow& flo
   return std::nullopt;
 }
 
-// --- Held records
+// --- Held parcels
 
-void MessageReceiver::hold(Instant now, IncomingRecord record) {
-  const HeldKey key{record.flow.peer, record.id};
+void MessageReceiver::hold(Instant now, IncomingParcel parcel) {
+  const HeldKey key{parcel.flow.peer, parcel.id};
   if (held_.contains(key)) return;
-  // The send windows already bound this node's own records.
+  // The send windows already bound this node's own parcels.
   const bool fits = key.first == self_.id ||
-                    held_bytes_.usage(key.first) + held_cost(record) <= kPeerGuaranteedBytes ||
-                    held_bytes_.has_capacity(key.first, held_cost(record));
-  if (!fits || (record.is_transient && !has_taker(record)))
-    return reject(record, Code::kNoSubscriber);
-  held_bytes_.add(key.first, held_cost(record));
-  HeldFlow& ids = held_ids_[record.flow];
-  ids.all.emplace(record.arrival, record.id);
-  if (record.observed != IncomingRecord::kAll) ids.unobserved.emplace(record.arrival, record.id);
-  const Instant expires_at = now + hold_time(now, record, config_.retain);
+                    held_bytes_.usage(key.first) + held_cost(parcel) <= kPeerGuaranteedBytes ||
+                    held_bytes_.has_capacity(key.first, held_cost(parcel));
+  if (!fits || (parcel.is_transient && !has_taker(parcel)))
+    return reject(parcel, Code::kNoSubscriber);
+  held_bytes_.add(key.first, held_cost(parcel));
+  HeldFlow& ids = held_ids_[parcel.flow];
+  ids.all.emplace(parcel.arrival, parcel.id);
+  if (parcel.observed != IncomingParcel::kAll) ids.unobserved.emplace(parcel.arrival, parcel.id);
+  const Instant expires_at = now + hold_time(now, parcel, config_.retain);
   expiries_.set(key, expires_at);
-  held_.emplace(key, Held{std::move(record), expires_at});
+  held_.emplace(key, Held{std::move(parcel), expires_at});
   review_later(now);
 }
 
-std::optional<IncomingRecord> MessageReceiver::release(const HeldKey& key) {
+std::optional<IncomingParcel> MessageReceiver::release(const HeldKey& key) {
   auto entry = held_.extract(key);
   if (entry.empty()) return std::nullopt;
   expiries_.stop(key);
-  IncomingRecord& record = entry.mapped().record;
-  held_bytes_.remove(key.first, held_cost(record));
-  const auto ids = held_ids_.find(record.flow);
-  ids->second.all.erase(record.arrival);
-  ids->second.unobserved.erase(record.arrival);
+  IncomingParcel& parcel = entry.mapped().parcel;
+  held_bytes_.remove(key.first, held_cost(parcel));
+  const auto ids = held_ids_.find(parcel.flow);
+  ids->second.all.erase(parcel.arrival);
+  ids->second.unobserved.erase(parcel.arrival);
   if (ids->second.all.empty()) held_ids_.erase(ids);
-  return std::move(record);
+  return std::move(parcel);
 }
 
 void MessageReceiver::pump(Instant now) {
@@ -219,7 +219,7 @@ void MessageReceiver::pump(Instant now) {
 }
 
 void MessageReceiver::expire_if_unsubscribed(const HeldKey& key) {
-  if (!has_taker(held_.at(key).record)) reject(*release(key), Code::kNoSubscriber);
+  if (!has_taker(held_.at(key).parcel)) reject(*release(key), Code::kNoSubscriber);
 }
 
 void MessageReceiver::review(Instant now) {
@@ -255,7 +255,7 @@ void MessageReceiver::handle_peer_gone(const Id& peer) {
   emit(RequestCanceled{peer, std::nullopt, arrivals_});
   for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;) {
     const auto& [key, held] = *it++;
-    if (held.record.is_call() && !held.record.is_confirmed) (void)release(key);
+    if (held.parcel.is_call() && !held.parcel.is_confirmed) (void)release(key);
   }
 }
 
@@ -278,22 +278,22 @@ void MessageReceiver::send_ack(const Id& to, const auto& ack) {
   }
 }
 
-void MessageReceiver::acknowledge(const IncomingRecord& record) {
-  if (!record.is_confirmed) send_ack(record.flow.peer, wire::MessageAck{record.id});
+void MessageReceiver::acknowledge(const IncomingParcel& parcel) {
+  if (!parcel.is_confirmed) send_ack(parcel.flow.peer, wire::MessageAck{parcel.id});
 }
 
-void MessageReceiver::reject(const IncomingRecord& record, Code code) {
-  if (record.is_confirmed) return;
+void MessageReceiver::reject(const IncomingParcel& parcel, Code code) {
+  if (parcel.is_confirmed) return;
   // Compatibility with 0.3: it knows no code after kStarted, so it gets the closest older one.
-  if (code > Code::kStarted && !takes_credit(record.flow.peer))
+  if (code > Code::kStarted && !takes_credit(parcel.flow.peer))
     code = code == Code::kTimedOut ? Code::kHandlerFailed : Code::kOverloaded;
   // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
-  const std::uint32_t observed = record.observed == IncomingRecord::kAll ? 0 : record.observed;
-  send_ack(record.flow.peer, wire::MessageNack{record.id, code, record.handled + observed});
+  const std::uint32_t observed = parcel.observed == IncomingParcel::kAll ? 0 : parcel.observed;
+  send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, code, parcel.handled + observed});
 }
 
-void MessageReceiver::announce(const IncomingRecord& record) {
-  send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kStarted});
+void MessageReceiver::announce(const IncomingParcel& parcel) {
+  send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, Code::kStarted});
 }
 
 // --- Credit
@@ -312,9 +312,9 @@ bool MessageReceiver::may_report(const Id& peer) const {
          session->messages.channels->control_outstanding() < kControlWindowBytes;
 }
 
-void MessageReceiver::report_in_progress(const IncomingRecord& record) {
-  if (may_report(record.flow.peer))
-    send_ack(record.flow.peer, wire::MessageNack{record.id, Code::kInProgress});
+void MessageReceiver::report_in_progress(const IncomingParcel& parcel) {
+  if (may_report(parcel.flow.peer))
+    send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, Code::kInProgress});
 }
 
 void MessageReceiver::grant(const Flow& flow, JobCredit credit) {
@@ -323,8 +323,8 @@ void MessageReceiver::grant(const Flow& flow, JobCredit credit) {
 }
 
 void MessageReceiver::handle_recall(const Id& from, const wire::Recall& recall) {
-  if (const auto record = release({from, recall.message_id}))
-    return reject(*record, Code::kReturned);
+  if (const auto parcel = release({from, recall.message_id}))
+    return reject(*parcel, Code::kReturned);
   emit(JobRecalled{from, recall.channel, recall.message_id});
 }
 
@@ -340,8 +340,8 @@ std::size_t MessageReceiver::stop(Instant now) {
   review(now);
   std::size_t count = 0;
   for (const auto& [key, held] : held_) {
-    if (!held.record.is_call() && !held.record.is_confirmed)
-      count += wire::count_messages(held.record.data);
+    if (!held.parcel.is_call() && !held.parcel.is_confirmed)
+      count += wire::count_messages(held.parcel.data);
   }
   is_stopping_ = true;
   for (const auto& [handle, session] : sessions_.all()) handle_session_ready(*session);

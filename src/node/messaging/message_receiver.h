@@ -1,18 +1,18 @@
-// Hands incoming records (proto/wire/record.h) to the node's applications, and tells each sender
+// Hands incoming parcels (proto/wire/parcel.h) to the node's applications, and tells each sender
 // what became of them.
 //
 //   receiver.subscribe("jobs");
-//   while (auto record = receiver.take(now, from, "jobs"))  // after MessageReady
-//     receiver.acknowledge(*record);                        // once it has been handled
+//   while (auto parcel = receiver.take(now, from, "jobs"))  // after MessageReady
+//     receiver.acknowledge(*parcel);                        // once it has been handled
 //
-// Guarantees: take() returns the records of a flow in order, and only while the access rules allow
-// the flow. It never returns a call after its deadline. A record that cannot be delivered is
+// Guarantees: take() returns the parcels of a flow in order, and only while the access rules allow
+// the flow. It never returns a call after its deadline. A parcel that cannot be delivered is
 // rejected, unless its sender has stopped waiting for it.
 //
-// On a subscribed channel, a record stays in its KCP stream until it is taken. It is *held* here
+// On a subscribed channel, a parcel stays in its KCP stream until it is taken. It is *held* here
 // if it has no subscriber yet, was put back, or comes from this node.
 //
-// *Observers* get the messages that consumers get. Without a consumer, take() returns each record
+// *Observers* get the messages that consumers get. Without a consumer, take() returns each parcel
 // until they have seen it, and it is then *set aside*: held for a consumer only.
 #pragma once
 #include <set>
@@ -24,7 +24,7 @@
 #include "node/messaging/subscriptions.h"
 #include "node/messaging/suspended_channels.h"
 #include "proto/wire/acknowledgement.h"
-#include "proto/wire/record.h"
+#include "proto/wire/parcel.h"
 
 namespace ginnel::node {
 
@@ -35,12 +35,12 @@ struct Flow {
   friend auto operator<=>(const Flow&, const Flow&) = default;
 };
 
-struct IncomingRecord {
+struct IncomingParcel {
   static constexpr std::uint32_t kAll = UINT32_MAX;
 
   Flow flow;
   std::uint64_t id = 0;
-  bool is_transient = false;        // see wire::RecordHeader
+  bool is_transient = false;        // see wire::ParcelHeader
   std::optional<Instant> deadline;  // set for a call
   wire::Durable durable = {};
   Payload buffer;
@@ -61,10 +61,10 @@ struct IncomingRecord {
 class MessageReceiver : Component {
  public:
   using Code = wire::MessageNack::Code;
-  // Further records are returned to their senders with kNoSubscriber.
+  // Further parcels are returned to their senders with kNoSubscriber.
   static constexpr std::size_t kHeldBytesMax = std::size_t{96} << 20;
   static constexpr std::size_t kHeldBytesPerPeerMax = kHeldBytesMax / 3;
-  // While more than this is held, a record that an observer has confirmed is dropped instead.
+  // While more than this is held, a parcel that an observer has confirmed is dropped instead.
   static constexpr std::size_t kConfirmedBytesMax = std::size_t{8} << 20;
 
   MessageReceiver(const NodeContext& node, Subscriptions& subscriptions,
@@ -83,29 +83,29 @@ class MessageReceiver : Component {
                    KcpStreamKind kind = KcpStreamKind::kMessages);
   void add_observer(std::string_view pattern);
   void remove_observer(std::string_view pattern);
-  // Each record must be acknowledged, rejected, put back or set aside. A reply acknowledges a
+  // Each parcel must be acknowledged, rejected, put back or set aside. A reply acknowledges a
   // request.
-  std::optional<IncomingRecord> take(Instant now, const Id& from, std::string_view channel,
+  std::optional<IncomingParcel> take(Instant now, const Id& from, std::string_view channel,
                                      KcpStreamKind kind = KcpStreamKind::kMessages);
   bool is_allowed(const Flow& flow) { return !acl_->check_stream(flow.peer, self_.id, flow.key); }
-  void acknowledge(const IncomingRecord& record);
-  void reject(const IncomingRecord& record, Code code);
-  // Queues the record, ahead of those that arrived later.
-  void put_back(Instant now, IncomingRecord record);
-  void set_aside(Instant now, IncomingRecord record);
-  // Returns true if observers may not confirm the record, even while there is no consumer.
-  bool needs_consumer(const IncomingRecord& record) const;
+  void acknowledge(const IncomingParcel& parcel);
+  void reject(const IncomingParcel& parcel, Code code);
+  // Queues the parcel, ahead of those that arrived later.
+  void put_back(Instant now, IncomingParcel parcel);
+  void set_aside(Instant now, IncomingParcel parcel);
+  // Returns true if observers may not confirm the parcel, even while there is no consumer.
+  bool needs_consumer(const IncomingParcel& parcel) const;
   // Tells the sender that the handler is starting.
-  void announce(const IncomingRecord& record);
+  void announce(const IncomingParcel& parcel);
   // These two do nothing if the sender would not understand them.
-  void report_in_progress(const IncomingRecord& record);
+  void report_in_progress(const IncomingParcel& parcel);
   void grant(const Flow& flow, JobCredit credit);
   // Zero if it is unknown.
   Nanoseconds rtt(const Id& peer) const;
   // Emits ReceiverAlarm at `at`, which replaces any earlier alarm. The broker has no timer of its
   // own.
   void set_alarm(std::optional<Instant> at) { alarm_ = at; }
-  // Returns all waiting and future records to their senders. The result is the number of messages
+  // Returns all waiting and future parcels to their senders. The result is the number of messages
   // in the batches that were waiting.
   std::size_t stop(Instant now);
 
@@ -118,22 +118,22 @@ class MessageReceiver : Component {
   void handle_session_ready(const Session& session);
   // Drops the held calls of a peer that no longer waits for them, and cancels its other requests.
   void handle_peer_gone(const Id& peer);
-  // Rejects the held records of a peer that is no longer trusted.
+  // Rejects the held parcels of a peer that is no longer trusted.
   void handle_evicted(const Id& peer);
-  // Checks the waiting records against the subscriptions and access rules in the next pump().
+  // Checks the waiting parcels against the subscriptions and access rules in the next pump().
   void schedule_review() { needs_review_ = true; }
   void pump(Instant now);
   std::optional<Instant> next_timeout() const {
     return earlier(earlier(review_at_, alarm_), expiries_.next());
   }
-  // Returns the next acknowledgment for a record that this node sent to itself.
+  // Returns the next acknowledgment for a parcel that this node sent to itself.
   std::optional<ControlArrived> poll_local_ack() { return pop_front(local_acks_); }
 
  private:
   static constexpr Nanoseconds kReviewInterval = 1s;
   using HeldKey = std::pair<Id, std::uint64_t>;
   struct Held {
-    IncomingRecord record;
+    IncomingParcel parcel;
     Instant expires_at;  // applies only while no subscriber can take it
   };
   using Queue = std::map<std::uint64_t, std::uint64_t>;  // IDs, by arrival
@@ -142,12 +142,12 @@ class MessageReceiver : Component {
     Queue unobserved;
   };
 
-  std::optional<IncomingRecord> read(Instant now, const Flow& flow);
-  std::optional<IncomingRecord> next(Instant now, const Flow& flow, Queue HeldFlow::* queue);
-  bool has_taker(const IncomingRecord& record) const;
+  std::optional<IncomingParcel> read(Instant now, const Flow& flow);
+  std::optional<IncomingParcel> next(Instant now, const Flow& flow, Queue HeldFlow::* queue);
+  bool has_taker(const IncomingParcel& parcel) const;
   bool reject_if_blocked(Instant now, const Flow& flow);
-  void hold(Instant now, IncomingRecord record);
-  std::optional<IncomingRecord> release(const HeldKey& key);
+  void hold(Instant now, IncomingParcel parcel);
+  std::optional<IncomingParcel> release(const HeldKey& key);
   void expire_if_unsubscribed(const HeldKey& key);
   void review(Instant now);
   void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }

@@ -1,4 +1,4 @@
-// 1. route() finds the record's destination, or makes it wait for one.
+// 1. route() finds the parcel's destination, or makes it wait for one.
 // 2. enqueue() adds it to its flow.
 // 3. transmit() passes it to the flow's KCP stream.
 #include "node/messaging/message_sender.h"
@@ -26,21 +26,21 @@ Error headers_unsupported_error(const std::string& peer) {
           "upgrade that node, or send without headers"};
 }
 
-bool carries_headers(const Outgoing& record) {
-  if (record.is_call()) return !record.headers.empty();
-  if (record.kind != Outgoing::Kind::kReply) return wire::has_headers(*record.payload);
-  return !wire::parse_reply(*record.payload).headers.empty();
+bool carries_headers(const Outgoing& parcel) {
+  if (parcel.is_call()) return !parcel.headers.empty();
+  if (parcel.kind != Outgoing::Kind::kReply) return wire::has_headers(*parcel.payload);
+  return !wire::parse_reply(*parcel.payload).headers.empty();
 }
 
 // If the path is the bottleneck, the queue grows until each request leaves just before its
 // deadline, and none is answered in time. A request that has spent half of its time in the queue
 // therefore fails, so that the newer ones behind it can succeed. A KCP stream that is nearly empty
 // shows that the path is not the cause.
-bool should_shed(Instant now, const OutgoingRecord& record, const Session* session,
-                 const RecordTable::FlowRecords& flow) {
-  return record.kind == Outgoing::Kind::kRequest && flow.queued.size() > 1 &&
-         record.deadline - now < now - record.started_at && session && session->has_streams() &&
-         session->messages.channels->outstanding_data(record.key()) >= kStreamGuaranteedBytes;
+bool should_shed(Instant now, const OutgoingParcel& parcel, const Session* session,
+                 const ParcelTable::FlowParcels& flow) {
+  return parcel.kind == Outgoing::Kind::kRequest && flow.queued.size() > 1 &&
+         parcel.deadline - now < now - parcel.started_at && session && session->has_streams() &&
+         session->messages.channels->outstanding_data(parcel.key()) >= kStreamGuaranteedBytes;
 }
 
 }  // namespace
@@ -48,14 +48,14 @@ bool should_shed(Instant now, const OutgoingRecord& record, const Session* sessi
 void MessageSender::submit(Instant now, Outgoing outgoing) {
   std::shared_ptr<void> settlement;
   if (!outgoing.is_call() && outgoing.call != 0) {
-    // A batch can become several records, one per subscriber. They share this pointer, whose
-    // deleter causes BatchSettled when the last one has ended. A reply's record ends as soon as its
+    // A batch can become several parcels, one per subscriber. They share this pointer, whose
+    // deleter causes BatchSettled when the last one has ended. A reply's parcel ends as soon as its
     // KCP stream has the payload, so there the payload's pointer keeps the settlement alive.
     settlement = {nullptr, [settled = settled_, call = outgoing.call,
                             owned = outgoing.payload](void*) { settled->push_back(call); }};
     if (outgoing.kind == Kind::kReply) outgoing.payload = {settlement, outgoing.payload.get()};
   }
-  route_detached(now);  // older records go first
+  route_detached(now);  // older parcels go first
   start(now, std::move(outgoing), std::move(settlement));
 }
 
@@ -86,7 +86,7 @@ void MessageSender::request(Instant now, std::uint64_t call, std::string_view pe
                now + timeout, unserved});
 }
 
-void MessageSender::reply(Instant now, const IncomingRecord& request, const wire::Reply& reply) {
+void MessageSender::reply(Instant now, const IncomingParcel& request, const wire::Reply& reply) {
   submit(now, Outgoing::reply(request, std::make_shared<ByteVector>(wire::encode_reply(reply))));
 }
 
@@ -108,8 +108,8 @@ Result<void, Error> MessageSender::send_datagram(Instant now, std::string_view p
 
 std::size_t MessageSender::outstanding() const {
   std::size_t out = 0;
-  for (const auto& [id, record] : table_.all()) {
-    if (record.state != State::kSent) out += record.payload->size();
+  for (const auto& [id, parcel] : table_.all()) {
+    if (parcel.state != State::kSent) out += parcel.payload->size();
   }
   for (const auto& [handle, session] : sessions_.all()) {
     if (session->has_streams()) out += session->messages.channels->outstanding();
@@ -117,9 +117,9 @@ std::size_t MessageSender::outstanding() const {
   return out;
 }
 
-bool MessageSender::has_records_for(const Id& peer) const {
-  const auto* records = table_.find_peer(peer);
-  return records && !std::ranges::all_of(records->flows, [](const auto& flow) {
+bool MessageSender::has_parcels_for(const Id& peer) const {
+  const auto* parcels = table_.find_peer(peer);
+  return parcels && !std::ranges::all_of(parcels->flows, [](const auto& flow) {
            return flow.first.is_background();
          });
 }
@@ -127,53 +127,53 @@ bool MessageSender::has_records_for(const Id& peer) const {
 // --- Routing
 
 void MessageSender::start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement) {
-  Record& record = table_.add({std::move(outgoing), ids_.allocate()});
-  record.settlement = std::move(settlement);
-  record.started_at = now;
-  if (record.is_call() && record.deadline <= now)
-    return fail(record, {Errc::kTimeout, "the timeout is zero, so nothing was sent", ""});
-  if (record.is_to_any()) record.retry_until = now + kDiscoveryGrace;
-  if (record.unserved == WhenUnserved::kWait) record.retry_until = record.deadline;
-  if (record.kind == Kind::kReply) return queue_reply(now, record);
-  if (!record.peer.is_nil()) return enqueue(now, record, record.peer);
-  route(now, record);
+  Parcel& parcel = table_.add({std::move(outgoing), ids_.allocate()});
+  parcel.settlement = std::move(settlement);
+  parcel.started_at = now;
+  if (parcel.is_call() && parcel.deadline <= now)
+    return fail(parcel, {Errc::kTimeout, "the timeout is zero, so nothing was sent", ""});
+  if (parcel.is_to_any()) parcel.retry_until = now + kDiscoveryGrace;
+  if (parcel.unserved == WhenUnserved::kWait) parcel.retry_until = parcel.deadline;
+  if (parcel.kind == Kind::kReply) return queue_reply(now, parcel);
+  if (!parcel.peer.is_nil()) return enqueue(now, parcel, parcel.peer);
+  route(now, parcel);
 }
 
 void MessageSender::route_detached(Instant now) {
   for (const std::uint64_t id : std::exchange(to_reroute_, {})) {
-    Record* record = table_.find(id);
-    if (record && record->state == State::kDetached) route(now, *record);
+    Parcel* parcel = table_.find(id);
+    if (parcel && parcel->state == State::kDetached) route(now, *parcel);
   }
 }
 
-void MessageSender::route(Instant now, Record& record) {
-  if (record.durable && has_older_waiting_job(record)) return wait_for_credit(now, record);
-  // If an earlier record with the same target and channel still waits for its destination, this one
+void MessageSender::route(Instant now, Parcel& parcel) {
+  if (parcel.durable && has_older_waiting_job(parcel)) return wait_for_credit(now, parcel);
+  // If an earlier parcel with the same target and channel still waits for its destination, this one
   // must not overtake it.
   const bool is_next =
-      !table_.has_unrouted() || !table_.first_unrouted(record.peer_text, record.key());
-  if (is_next && try_route(now, record)) return;
-  table_.set_state(record, State::kUnrouted);
-  const Nanoseconds timeout = record.is_to_subscribers() ? config_.retain : config_.resolve_timeout;
-  Instant end = record.is_call() ? record.deadline : now + timeout;
-  if (record.durable) end = std::min(end, now + timeout);  // it may have no deadline
-  timers_.set(record.id, end);
+      !table_.has_unrouted() || !table_.first_unrouted(parcel.peer_text, parcel.key());
+  if (is_next && try_route(now, parcel)) return;
+  table_.set_state(parcel, State::kUnrouted);
+  const Nanoseconds timeout = parcel.is_to_subscribers() ? config_.retain : config_.resolve_timeout;
+  Instant end = parcel.is_call() ? parcel.deadline : now + timeout;
+  if (parcel.durable) end = std::min(end, now + timeout);  // it may have no deadline
+  timers_.set(parcel.id, end);
   check_later(now);
 }
 
-// Returns false, leaving the record unchanged, if it must wait.
-bool MessageSender::try_route(Instant now, Record& record) {
-  if (record.is_to_subscribers()) return try_publish(now, record);
-  if (record.is_to_any()) return try_route_to_any(now, record);
-  const auto peer = names_->resolve(record.peer_text);
+// Returns false, leaving the parcel unchanged, if it must wait.
+bool MessageSender::try_route(Instant now, Parcel& parcel) {
+  if (parcel.is_to_subscribers()) return try_publish(now, parcel);
+  if (parcel.is_to_any()) return try_route_to_any(now, parcel);
+  const auto peer = names_->resolve(parcel.peer_text);
   // An unknown peer may register in time, but an ambiguous name stays ambiguous.
-  if (!peer && !names_->is_unresolvable(record.peer_text)) return false;
-  if (const auto error = peer ? acl_->check_stream(self_.id, *peer, record.key()) : peer.error()) {
-    fail(record, *error);
+  if (!peer && !names_->is_unresolvable(parcel.peer_text)) return false;
+  if (const auto error = peer ? acl_->check_stream(self_.id, *peer, parcel.key()) : peer.error()) {
+    fail(parcel, *error);
     return true;
   }
   if (*peer != self_.id && !opener_->ensure_session(now, *peer)) return false;
-  enqueue(now, record, *peer);
+  enqueue(now, parcel, *peer);
   return true;
 }
 
@@ -182,132 +182,132 @@ bool MessageSender::try_route(Instant now, Record& record) {
 //
 // The outcome of each call is visible, so the node with the fewest unanswered ones is preferred.
 // Streams::best_listener() cannot do that.
-bool MessageSender::try_route_to_any(Instant now, Record& record) {
-  const KcpStreamKey key = record.key();
+bool MessageSender::try_route_to_any(Instant now, Parcel& parcel) {
+  const KcpStreamKey key = parcel.key();
   const auto coverage = subscriptions_.coverage(now, key);
-  auto candidates = subscriptions_.candidates(now, record.peer_text, key);
+  auto candidates = subscriptions_.candidates(now, parcel.peer_text, key);
   if (candidates.empty() && coverage != ChannelDirectory::Coverage::kCurrent) return false;
   std::erase_if(candidates, [&](const auto& node) {
-    if (node.has_clock_conflict && !record.rejection)
-      record.rejection = clock_conflict_error(node.id);
-    return node.has_clock_conflict || record.rejected_by.contains(node.id);
+    if (node.has_clock_conflict && !parcel.rejection)
+      parcel.rejection = clock_conflict_error(node.id);
+    return node.has_clock_conflict || parcel.rejected_by.contains(node.id);
   });
   // Compatibility with 0.3: such a node never gets a job with headers, so its credit is never used
   // up. While the other consumers are busy, it would be chosen for that job and ruled out again,
   // over and over.
   const auto too_old =
-      record.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
+      parcel.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
         return runs_previous_release(node.id);
       });
-  if (candidates.empty() && too_old > 0 && record.rejected_by.empty())
-    record.rejection = headers_unsupported_error("every listener");
+  if (candidates.empty() && too_old > 0 && parcel.rejected_by.empty())
+    parcel.rejection = headers_unsupported_error("every listener");
   if (candidates.empty()) {
     // While the call waits, the listeners and the rules may change, so judge them each time.
-    if (auto denial = subscriptions_.denial(record.peer_text, key)) {
-      record.rejection = std::move(denial);
-    } else if (!record.rejection || record.rejection->remedy == Remedy::kAllowService) {
-      record.rejection =
-          no_listener_error("any reachable node" + with_tag_of(record.peer_text), key);
-      if (record.peer_text != kAnyAlias)
-        record.rejection->set_hint("check the tag, and that a node with it listens on the channel");
+    if (auto denial = subscriptions_.denial(parcel.peer_text, key)) {
+      parcel.rejection = std::move(denial);
+    } else if (!parcel.rejection || parcel.rejection->remedy == Remedy::kAllowService) {
+      parcel.rejection =
+          no_listener_error("any reachable node" + with_tag_of(parcel.peer_text), key);
+      if (parcel.peer_text != kAnyAlias)
+        parcel.rejection->set_hint("check the tag, and that a node with it listens on the channel");
     }
-    back_off(now, record);
+    back_off(now, parcel);
     return true;
   }
-  if (record.durable && !apply_credit(now, record, candidates)) return true;
+  if (parcel.durable && !apply_credit(now, parcel, candidates)) return true;
   const Id best = subscriptions_.choose(now, key, candidates, [&](Selector<Id>::Candidate& node) {
     const Session* session = find(node.member);
     node.penalty =
-        record.needs_ready_peer && node.member != self_.id && !(session && session->is_ready());
+        parcel.needs_ready_peer && node.member != self_.id && !(session && session->is_ready());
     if (const auto* flow = table_.find_flow(node.member, key))
       node.load = flow->queued.size() + flow->sent.size();
   });
   if (best != self_.id) opener_->ensure_session(now, best);
-  enqueue(now, record, best);
+  enqueue(now, parcel, best);
   return true;
 }
 
 // A reply that is dropped here makes its request fail or time out.
-void MessageSender::queue_reply(Instant now, Record& record) {
-  const Id peer = record.peer;
-  if (peer == self_.id) handle_reply(now, peer, record.reply_to, *record.payload);
+void MessageSender::queue_reply(Instant now, Parcel& parcel) {
+  const Id peer = parcel.peer;
+  if (peer == self_.id) handle_reply(now, peer, parcel.reply_to, *parcel.payload);
   const Session* session = find(peer);
   const auto* queued = table_.find_peer(peer);
-  if (!session || !session->has_streams()) return erase(record);
+  if (!session || !session->has_streams()) return erase(parcel);
   if (queued && queued->replies >= kQueuedRepliesMax) {
     out_.count_drop(DropReason::kControlBacklog);
-    return erase(record);
+    return erase(parcel);
   }
-  if (!record.key().is_background()) opener_->ensure_session(now, peer);
-  enqueue(now, record, peer);
+  if (!parcel.key().is_background()) opener_->ensure_session(now, peer);
+  enqueue(now, parcel, peer);
 }
 
 // --- Transmission
 
-void MessageSender::enqueue(Instant now, Record& record, const Id& peer) {
-  record.peer = peer;
-  if (record.is_call()) {
-    timers_.set(record.id, record.deadline);
+void MessageSender::enqueue(Instant now, Parcel& parcel, const Id& peer) {
+  parcel.peer = peer;
+  if (parcel.is_call()) {
+    timers_.set(parcel.id, parcel.deadline);
   } else {
-    timers_.stop(record.id);
+    timers_.stop(parcel.id);
   }
-  if (record.durable) track_durable(now, record);
-  const auto* flow = table_.find_flow(peer, record.key());
-  if ((!flow || flow->queued.empty()) && transmit(now, record)) return;
-  table_.set_state(record, State::kQueued);
+  if (parcel.durable) track_durable(now, parcel);
+  const auto* flow = table_.find_flow(peer, parcel.key());
+  if ((!flow || flow->queued.empty()) && transmit(now, parcel)) return;
+  table_.set_state(parcel, State::kQueued);
   // The chosen listener may be unreachable or blocked. Nothing has been sent, so handle_timer() can
   // still move the call to another one.
-  if (!record.is_to_any()) return;
-  const Nanoseconds wait = std::max((record.deadline - now) / 4, record.backoff);
-  timers_.set(record.id, std::min(record.deadline, now + std::min(wait, kListenerConnectTimeout)));
+  if (!parcel.is_to_any()) return;
+  const Nanoseconds wait = std::max((parcel.deadline - now) / 4, parcel.backoff);
+  timers_.set(parcel.id, std::min(parcel.deadline, now + std::min(wait, kListenerConnectTimeout)));
 }
 
-Result<void, Channels::SendError> MessageSender::transmit(Instant now, Record& record) {
-  if (record.peer == self_.id) {
-    send_to_self(now, record);
+Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& parcel) {
+  if (parcel.peer == self_.id) {
+    send_to_self(now, parcel);
     return {};
   }
-  Session* session = find(record.peer);
-  Channels* channels = session ? channels_for(*session, record) : nullptr;
+  Session* session = find(parcel.peer);
+  Channels* channels = session ? channels_for(*session, parcel) : nullptr;
   if (!channels) return Fail(Channels::SendError::kWouldBlock);
-  // Compatibility with 0.3: it would drop a record with headers without a response. The KCP streams
-  // belong to one incarnation of the peer, so its version cannot change once they have the record.
+  // Compatibility with 0.3: it would drop a parcel with headers without a response. The KCP streams
+  // belong to one incarnation of the peer, so its version cannot change once they have the parcel.
   const bool is_current = session->is_ready() && session->hello.negotiated().is_current();
-  if (!is_current && carries_headers(record)) {
+  if (!is_current && carries_headers(parcel)) {
     // Until the peer's HELLO arrives, its version is unknown.
     if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
-    if (remove_unsupported(now, record)) return {};
+    if (remove_unsupported(now, parcel)) return {};
   }
-  if (record.kind == Kind::kReply) {
-    const auto sent = channels->send(record.key(), record.reply_to, {}, record.payload);
-    if (sent) erase(record);
+  if (parcel.kind == Kind::kReply) {
+    const auto sent = channels->send(parcel.key(), parcel.reply_to, {}, parcel.payload);
+    if (sent) erase(parcel);
     return sent;
   }
-  wire::RecordHeader header{.is_transient = record.is_transient(),
-                            .durable = record.durable,
-                            .has_headers = !record.headers.empty()};
-  if (record.is_call()) {
+  wire::ParcelHeader header{.is_transient = parcel.is_transient(),
+                            .durable = parcel.durable,
+                            .has_headers = !parcel.headers.empty()};
+  if (parcel.is_call()) {
     // The receiver's view of our clock lags by one network delay, and its response takes another.
     // The deadline on the wire is one RTT earlier, so that a response that meets it arrives here in
     // time.
-    const Nanoseconds timeout = std::min(record.deadline - now, kWireTimeoutMax);
+    const Nanoseconds timeout = std::min(parcel.deadline - now, kWireTimeoutMax);
     const Nanoseconds rtt = session->link() ? session->link()->path().smoothed_rtt() : 0ns;
     header.deadline_ms =
         kcp::to_timestamp(now + timeout - std::min(rtt, timeout / 2) + 1ms).value();
   }
-  std::array<std::byte, wire::RecordHeader::kBytesMax> prefix;
+  std::array<std::byte, wire::ParcelHeader::kBytesMax> prefix;
   Writer w(prefix);
   encode(header, w);
   ByteVector long_prefix;
   if (header.has_headers)
-    wire::append_headers(long_prefix = to_vector(w.written()), record.headers);
+    wire::append_headers(long_prefix = to_vector(w.written()), parcel.headers);
   const auto sent = channels->send(
-      record.key(), record.id,
-      header.has_headers ? ConstBytes(long_prefix) : ConstBytes(w.written()), record.payload);
+      parcel.key(), parcel.id,
+      header.has_headers ? ConstBytes(long_prefix) : ConstBytes(w.written()), parcel.payload);
   if (!sent) return sent;
-  record.is_early = !session->is_ready();
-  record.rejection.reset();
-  table_.set_state(record, State::kSent);
+  parcel.is_early = !session->is_ready();
+  parcel.rejection.reset();
+  table_.set_state(parcel, State::kSent);
   return {};
 }
 
@@ -319,79 +319,79 @@ bool MessageSender::runs_previous_release(const Id& peer) const {
 }
 
 // Compatibility with 0.3: fails the messages that have headers. Returns false if others remain.
-bool MessageSender::remove_unsupported(Instant now, Record& record) {
-  const Error reason = headers_unsupported_error(destination_name(record));
-  if (record.kind == Kind::kReply) {
-    erase(record);  // the requester was rolled back, and has forgotten the request
+bool MessageSender::remove_unsupported(Instant now, Parcel& parcel) {
+  const Error reason = headers_unsupported_error(destination_name(parcel));
+  if (parcel.kind == Kind::kReply) {
+    erase(parcel);  // the requester was rolled back, and has forgotten the request
     return true;
   }
-  if (record.is_call()) {
-    should_resume_ = true;  // the next record may be waiting behind this one
-    handle_rejection(now, record, reason);
+  if (parcel.is_call()) {
+    should_resume_ = true;  // the next parcel may be waiting behind this one
+    handle_rejection(now, parcel, reason);
     return true;
   }
-  auto [refused, rest] = wire::partition_by_headers(*record.payload);
-  record.payload = std::make_shared<ByteVector>(std::move(refused));
+  auto [refused, rest] = wire::partition_by_headers(*parcel.payload);
+  parcel.payload = std::make_shared<ByteVector>(std::move(refused));
   if (rest.empty()) {
-    fail(record, reason, Fate::kNotHandled);
+    fail(parcel, reason, Fate::kNotHandled);
     return true;
   }
-  if (!record.is_reported) report(record, reason, Fate::kNotHandled);
-  record.payload = std::make_shared<ByteVector>(std::move(rest));
+  if (!parcel.is_reported) report(parcel, reason, Fate::kNotHandled);
+  parcel.payload = std::make_shared<ByteVector>(std::move(rest));
   return false;
 }
 
-void MessageSender::send_to_self(Instant now, Record& record) {
-  record.rejection.reset();
-  table_.set_state(record, State::kSent);
+void MessageSender::send_to_self(Instant now, Parcel& parcel) {
+  parcel.rejection.reset();
+  table_.set_state(parcel, State::kSent);
   receiver_.put_back(now,
-                     {.flow = {self_.id, record.key()},
-                      .id = record.id,
-                      .is_transient = record.is_transient(),
-                      .deadline = record.is_call() ? std::optional(record.deadline) : std::nullopt,
-                      .durable = record.durable,
-                      .buffer = record.payload,
-                      .data = *record.payload,
-                      .arrival = record.id,
-                      .headers = record.headers});
+                     {.flow = {self_.id, parcel.key()},
+                      .id = parcel.id,
+                      .is_transient = parcel.is_transient(),
+                      .deadline = parcel.is_call() ? std::optional(parcel.deadline) : std::nullopt,
+                      .durable = parcel.durable,
+                      .buffer = parcel.payload,
+                      .data = *parcel.payload,
+                      .arrival = parcel.id,
+                      .headers = parcel.headers});
 }
 
-// Returns null if the record must wait. Uses the epoch from the hubs' records to open KCP streams
+// Returns null if the parcel must wait. Uses the epoch from the hubs' records to open KCP streams
 // before the peer's HELLO, so that the first message goes out in the first packet.
-Channels* MessageSender::channels_for(Session& session, const Record& record) {
+Channels* MessageSender::channels_for(Session& session, const Parcel& parcel) {
   session.messages.awaits_peer = true;
   wake(session);
-  // After GOAWAY, the peer accepts no new records, but may still wait for replies.
-  if (session.messages.is_peer_stopping && record.kind != Kind::kReply) return nullptr;
-  if (record.is_to_any() && !session.is_ready()) return nullptr;  // it can still go elsewhere
+  // After GOAWAY, the peer accepts no new parcels, but may still wait for replies.
+  if (session.messages.is_peer_stopping && parcel.kind != Kind::kReply) return nullptr;
+  if (parcel.is_to_any() && !session.is_ready()) return nullptr;  // it can still go elsewhere
   if (session.has_streams()) return session.messages.channels.get();
-  const Peer* peer = directory_.find(record.peer);
+  const Peer* peer = directory_.find(parcel.peer);
   if (!peer) return nullptr;
   std::uint64_t epoch = session.hello.peer_epoch();
   for (const auto& [hub, entry] : peer->hubs)
     epoch = std::max(epoch, directory_.network_info(*peer, hub).epoch);
   // A peer with suspended channels may still hold its half of their state. Only its HELLO shows
   // whether they must be resumed or replaced.
-  if (epoch == 0 || suspended_.find(record.peer)) return nullptr;
+  if (epoch == 0 || suspended_.find(parcel.peer)) return nullptr;
   session.messages.channels =
       std::make_unique<Channels>(Channels::Options{session.hello.own_epoch(), epoch}, budget_);
   return session.messages.channels.get();
 }
 
-// Offers the first record of each flow, longest-waiting first.
+// Offers the first parcel of each flow, longest-waiting first.
 void MessageSender::resume(Instant now, const Id& peer) {
   std::uint64_t id = 0;
-  while (const auto* records = table_.find_peer(peer)) {
-    const auto head = records->heads.upper_bound(id);
-    if (head == records->heads.end()) return;
+  while (const auto* parcels = table_.find_peer(peer)) {
+    const auto head = parcels->heads.upper_bound(id);
+    if (head == parcels->heads.end()) return;
     id = *head;
-    Record& record = *table_.find(id);
-    if (const auto denial = acl_->check_stream(self_.id, peer, record.key())) {
-      fail(record, *denial);
-    } else if (should_shed(now, record, find(peer), *table_.find_flow(peer, record.key()))) {
-      fail(record, {Errc::kRefused, "the path to " + destination_name(record) + " is overloaded",
+    Parcel& parcel = *table_.find(id);
+    if (const auto denial = acl_->check_stream(self_.id, peer, parcel.key())) {
+      fail(parcel, *denial);
+    } else if (should_shed(now, parcel, find(peer), *table_.find_flow(peer, parcel.key()))) {
+      fail(parcel, {Errc::kRefused, "the path to " + destination_name(parcel) + " is overloaded",
                     "send fewer or smaller requests"});
-    } else if (const auto sent = transmit(now, record);
+    } else if (const auto sent = transmit(now, parcel);
                !sent && sent.error() == Channels::SendError::kTooManyStreams) {
       // All KCP streams for ordinary channels are busy, so the remaining flows would fail in the
       // same way. Go on only if replies or the key-value store are waiting, which have KCP streams
@@ -399,7 +399,7 @@ void MessageSender::resume(Instant now, const Id& peer) {
       const auto has_requests = [&](std::string_view channel) {
         return table_.find_flow(peer, {KcpStreamKind::kRequests, std::string(channel)}) != nullptr;
       };
-      if (records->replies == 0 && !has_requests(wire::kKvChannel) &&
+      if (parcels->replies == 0 && !has_requests(wire::kKvChannel) &&
           !has_requests(wire::kKvPageChannel))
         return;
     }
@@ -409,16 +409,16 @@ void MessageSender::resume(Instant now, const Id& peer) {
 void MessageSender::resume(Instant now) {
   route_detached(now);
   dispatch_jobs(now);
-  for (Record* record : table_.unrouted_heads()) {
-    const std::string peer_text = record->peer_text;
-    const KcpStreamKey key = record->key();
-    while (record && try_route(now, *record)) record = table_.first_unrouted(peer_text, key);
+  for (Parcel* parcel : table_.unrouted_heads()) {
+    const std::string peer_text = parcel->peer_text;
+    const KcpStreamKey key = parcel->key();
+    while (parcel && try_route(now, *parcel)) parcel = table_.first_unrouted(peer_text, key);
   }
   for (const Id& peer : table_.peers()) resume(now, peer);
 }
 
 void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
-  for (Record* record : table_.of_peer(peer)) record->is_early = false;
+  for (Parcel* parcel : table_.of_peer(peer)) parcel->is_early = false;
   route_detached(now);
   resume(now, peer);
   should_resume_ |= table_.has_unrouted();

@@ -1,21 +1,21 @@
-// Sends messages, requests and replies. The unit is a *message record* ("record" in this folder): a
-// batch of messages, or one *call*, which is an acknowledged message or a request.
-// docs/design/messaging.md has the invariants and a worked example of each hard case.
+// Sends messages, requests and replies. The unit is a *parcel*: a batch of messages, or one *call*,
+// which is an acknowledged message or a request. docs/design/messaging.md has the invariants and a
+// worked example of each hard case.
 //
 // Guarantees:
-// 1. A batch or call stays here until the receiving application has handled it. Any other end
-//    produces a report, unless the caller has canceled it. Replies are not confirmed: the requester
-//    reports a missing one.
-// 2. A record is sent again only if no handler can have had it, so receivers need no deduplication.
+// 1. A parcel stays here until the receiving application has handled it. Any other end produces a
+//    report, unless the caller has canceled it. Replies use the same queues, but are not confirmed:
+//    the requester reports a missing one.
+// 2. A parcel is sent again only if no handler can have had it, so receivers need no deduplication.
 //    If a handler may have had it, its outcome is reported as unknown.
-// 3. The records to one peer on one channel (a Flow) enter their KCP stream in order.
+// 3. The parcels to one peer on one channel (a Flow) enter their KCP stream in order.
 //
 // Implemented in message_sender.cc (routing and transmission), outcomes.cc (acknowledgments,
 // failures and timeouts), publishing.cc and jobs.cc (durable messages).
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
-#include "node/messaging/record_table.h"
+#include "node/messaging/parcel_table.h"
 
 namespace ginnel::node {
 
@@ -42,9 +42,9 @@ class MessageSender : Component {
 
   // A call ends with one AckCompleted or RequestCompleted, by its deadline. Anything else ends with
   // BatchSettled, unless `call` is 0, after an Undelivered for all messages that were not
-  // confirmed. The caller validates the channel and payload, and limits its unfinished records.
+  // confirmed. The caller validates the channel and payload, and limits its unfinished parcels.
   void submit(Instant now, Outgoing outgoing);
-  // Ends the records of `call` with `reason`, or without an event if there is none.
+  // Ends the parcels of `call` with `reason`, or without an event if there is none.
   void cancel(std::uint64_t call, const std::optional<Error>& reason = {});
 
   // Shorthands for submit() that copy `data`, for the daemon's own calls and the simulator. send()
@@ -55,7 +55,7 @@ class MessageSender : Component {
                   ConstBytes data, Nanoseconds timeout);
   void request(Instant now, std::uint64_t call, std::string_view peer, std::string_view channel,
                ConstBytes data, Nanoseconds timeout, WhenUnserved unserved = WhenUnserved::kFail);
-  void reply(Instant now, const IncomingRecord& request, const wire::Reply& reply);
+  void reply(Instant now, const IncomingParcel& request, const wire::Reply& reply);
 
   // Errors: kTooLarge, kUsage (channel name), kUnknownPeer, kUnreachable (queue full or no path).
   Result<void, Error> send_datagram(Instant now, std::string_view peer, std::string_view channel,
@@ -64,7 +64,7 @@ class MessageSender : Component {
   // acknowledgments and other control messages.
   std::size_t outstanding() const;
   // Ignores background traffic.
-  bool has_records_for(const Id& peer) const;
+  bool has_parcels_for(const Id& peer) const;
   // Considers only the calls of applications.
   bool has_calls_to(const Id& peer);
 
@@ -80,14 +80,14 @@ class MessageSender : Component {
   // The peer's HELLO has confirmed the epoch of the session's KCP streams.
   void handle_epoch_confirmed(Instant now, const Id& peer);
   enum class PeerLoss : std::uint8_t { kRestarted, kTimedOut, kSessionClosed };
-  // Resets the KCP streams and fails the records that the peer may have received.
+  // Resets the KCP streams and fails the parcels that the peer may have received.
   void handle_peer_loss(Session& session, PeerLoss loss, const Error& reason);
 
-  // Ends the applications' calls to a peer whose process has died. Other records keep waiting for
+  // Ends the applications' calls to a peer whose process has died. Other parcels keep waiting for
   // its restart.
   void handle_peer_gone(const Session& session, const Error& reason);
 
-  // Retries the waiting records, after a name resolves or buffer space is freed.
+  // Retries the waiting parcels, after a name resolves or buffer space is freed.
   void resume(Instant now);
   void resume(Instant now, const Id& peer);
   // Completes deferred work. Call it before transmitting.
@@ -98,9 +98,9 @@ class MessageSender : Component {
   }
 
  private:
-  using Record = OutgoingRecord;
+  using Parcel = OutgoingParcel;
   using Kind = Outgoing::Kind;
-  using State = Record::State;
+  using State = Parcel::State;
   // What a report tells the application: that sending again is safe, or that it may duplicate.
   enum class Fate : std::uint8_t { kNotHandled, kUnknown };
   static constexpr Nanoseconds kCheckInterval = 1s;
@@ -109,69 +109,69 @@ class MessageSender : Component {
     Instant last_progress;
     std::uint64_t oldest = 0;
     std::size_t unacknowledged_bytes = 0;
-    std::uint64_t cut_off_until = 0;  // the subscriber is skipped while this record exists
+    std::uint64_t cut_off_until = 0;  // the subscriber is skipped while this parcel exists
   };
   // What this node, as a producer, knows about one consumer's channel.
   struct DurableFlow {
     SubscriberProgress progress;
     std::optional<JobCredit> credit = {};
     std::optional<Instant> forget_at = {};
-    std::vector<std::uint64_t> unaccepted = {};  // records that still owe a DurableAccepted
+    std::vector<std::uint64_t> unaccepted = {};  // parcels that still owe a DurableAccepted
   };
   using Consumers = std::vector<ChannelDirectory::Listener>;
   using JobQueueKey = std::pair<std::string, std::string>;  // the target and the channel
 
   void start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement);
   void route_detached(Instant now);
-  void route(Instant now, Record& record);
-  bool try_route(Instant now, Record& record);
-  bool try_route_to_any(Instant now, Record& record);
-  void queue_reply(Instant now, Record& record);
-  void enqueue(Instant now, Record& record, const Id& peer);
-  Result<void, Channels::SendError> transmit(Instant now, Record& record);
+  void route(Instant now, Parcel& parcel);
+  bool try_route(Instant now, Parcel& parcel);
+  bool try_route_to_any(Instant now, Parcel& parcel);
+  void queue_reply(Instant now, Parcel& parcel);
+  void enqueue(Instant now, Parcel& parcel, const Id& peer);
+  Result<void, Channels::SendError> transmit(Instant now, Parcel& parcel);
   bool runs_previous_release(const Id& peer) const;
-  bool remove_unsupported(Instant now, Record& record);
-  void send_to_self(Instant now, Record& record);
-  Channels* channels_for(Session& session, const Record& record);
+  bool remove_unsupported(Instant now, Parcel& parcel);
+  void send_to_self(Instant now, Parcel& parcel);
+  Channels* channels_for(Session& session, const Parcel& parcel);
   void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }
 
-  Record* find_sent(const Id& peer, std::uint64_t id);
-  void count_answer(Instant now, const Record& record);
-  void fail_listener(Instant now, Record& record, const Error& reason);
-  std::string destination_name(const Record& record) const;
-  void handle_rejection(Instant now, Record& record, const Error& reason);
-  void handle_stopping(Instant now, Record& record);
-  void back_off(Instant now, Record& record);
-  void reroute(Record& record);
-  void withdraw(const Record& record);
-  void handle_timer(Instant now, Record& record);
-  void time_out(Instant now, Record& record);
-  void update_progress(Instant now, const Record& oldest, SubscriberProgress& progress);
-  Error timeout_error(const Record& record) const;
-  void fail(Record& record, const Error& reason);
-  void fail(Record& record, const Error& reason, Fate fate);
+  Parcel* find_sent(const Id& peer, std::uint64_t id);
+  void count_answer(Instant now, const Parcel& parcel);
+  void fail_listener(Instant now, Parcel& parcel, const Error& reason);
+  std::string destination_name(const Parcel& parcel) const;
+  void handle_rejection(Instant now, Parcel& parcel, const Error& reason);
+  void handle_stopping(Instant now, Parcel& parcel);
+  void back_off(Instant now, Parcel& parcel);
+  void reroute(Parcel& parcel);
+  void withdraw(const Parcel& parcel);
+  void handle_timer(Instant now, Parcel& parcel);
+  void time_out(Instant now, Parcel& parcel);
+  void update_progress(Instant now, const Parcel& oldest, SubscriberProgress& progress);
+  Error timeout_error(const Parcel& parcel) const;
+  void fail(Parcel& parcel, const Error& reason);
+  void fail(Parcel& parcel, const Error& reason, Fate fate);
   void report(const Outgoing& batch, const Error& reason, Fate fate);
-  void erase(Record& record);
+  void erase(Parcel& parcel);
 
   JobCredit unused_credit(const Flow& flow);
   void handle_credit_change(Instant now, const Flow& flow);
-  void pause_consumer(Instant now, const Record& record);
-  void prefer_healthy(Instant now, const Record& job, Consumers& consumers) const;
-  bool apply_credit(Instant now, Record& job, Consumers& consumers);
-  bool has_older_waiting_job(const Record& job) const;
-  void wait_for_credit(Instant now, Record& job);
-  void stop_waiting(const Record& job);
+  void pause_consumer(Instant now, const Parcel& parcel);
+  void prefer_healthy(Instant now, const Parcel& job, Consumers& consumers) const;
+  bool apply_credit(Instant now, Parcel& job, Consumers& consumers);
+  bool has_older_waiting_job(const Parcel& job) const;
+  void wait_for_credit(Instant now, Parcel& job);
+  void stop_waiting(const Parcel& job);
   void dispatch_jobs(Instant now);
-  void track_durable(Instant now, Record& record);
-  std::size_t idle_capacity(Instant now, const Record& job);
+  void track_durable(Instant now, Parcel& parcel);
+  std::size_t idle_capacity(Instant now, const Parcel& job);
   void recall_jobs(Instant now);
-  bool recall(Instant now, Record& job);
-  void handle_report(Instant now, Record& record);
+  bool recall(Instant now, Parcel& job);
+  void handle_report(Instant now, Parcel& parcel);
   bool check_durable_flow(Instant now, const Flow& flow, DurableFlow& state);
 
-  bool try_publish(Instant now, Record& record);
+  bool try_publish(Instant now, Parcel& parcel);
   bool check_subscriber(Instant now, const Flow& flow, SubscriberProgress& progress);
-  std::uint64_t cut_off(const std::vector<Record*>& backlog);
+  std::uint64_t cut_off(const std::vector<Parcel*>& backlog);
 
   Service<NameResolver> names_;
   Service<SessionOpener> opener_;
@@ -184,12 +184,12 @@ class MessageSender : Component {
   // The calls of settled batches. Shared because sessions, which hold replies, outlive this object.
   std::shared_ptr<std::vector<std::uint64_t>> settled_ =
       std::make_shared<std::vector<std::uint64_t>>();
-  RecordTable table_;
-  DeadlineQueue<std::uint64_t> timers_;  // by record
+  ParcelTable table_;
+  DeadlineQueue<std::uint64_t> timers_;  // by parcel
   std::set<std::uint64_t> to_reroute_;
   std::map<Flow, SubscriberProgress> subscribers_;
   std::map<Flow, DurableFlow> durable_flows_;
-  std::map<JobQueueKey, RecordTable::Ids> waiting_jobs_;  // for credit; none is empty
+  std::map<JobQueueKey, ParcelTable::Ids> waiting_jobs_;  // for credit; none is empty
   std::optional<Instant> recall_at_;
   bool should_dispatch_ = false;
   std::optional<Instant> check_at_;

@@ -40,7 +40,7 @@ Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& sess
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
   }
   // Resumed channels had packets in flight on an earlier session, whose outcomes nobody will
-  // report. They may also hold records that arrived before the suspension.
+  // report. They may also hold parcels that arrived before the suspension.
   if (!had_channels) session.messages.channels->declare_all_lost(now);
   if (!had_channels && !is_new_epoch) receiver_.schedule_review();
   session.messages.first_early_frame.reset();
@@ -232,7 +232,7 @@ void Messaging::handle_budget_freed(Session& session) {
 
 bool Messaging::awaits_peer(const Session& session) const {
   return session.messages.has_unacknowledged() ||
-         (session.id && (sender_.has_records_for(*session.id) || streams_.has_open(*session.id)));
+         (session.id && (sender_.has_parcels_for(*session.id) || streams_.has_open(*session.id)));
 }
 
 void Messaging::update_peer_timeout(Instant now, Session& session) {

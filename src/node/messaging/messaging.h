@@ -3,7 +3,7 @@
 //
 // It connects MessageSender, MessageReceiver and Streams to the sessions, and guarantees that no
 // wait outlasts the peer. When a peer restarts, is killed, is rejected, or is silent for
-// Config::retain, each stream and record that depends on it fails or is routed again.
+// Config::retain, each stream and parcel that depends on it fails or is routed again.
 #pragma once
 #include "node/messaging/message_sender.h"
 #include "node/messaging/pings.h"

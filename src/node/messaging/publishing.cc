@@ -1,4 +1,4 @@
-// A published batch becomes one record per subscriber. It occupies the publisher's send window
+// A published batch becomes one parcel per subscriber. It occupies the publisher's send window
 // until all of them have ended, so a subscriber that makes no progress is cut off.
 #include "node/messaging/message_sender.h"
 
@@ -18,45 +18,45 @@ Error cut_off_error(const std::string& channel) {
 
 }  // namespace
 
-bool MessageSender::try_publish(Instant now, Record& record) {
-  const auto subscribers = subscriptions_.known_listeners(now, record.key());
+bool MessageSender::try_publish(Instant now, Parcel& parcel) {
+  const auto subscribers = subscriptions_.known_listeners(now, parcel.key());
   if (!subscribers) return false;
   if (subscribers->empty()) {
-    const Error none{Errc::kNoSubscriber, "channel " + record.channel + " has no subscriber", ""};
-    fail(record, subscriptions_.denial("", record.key()).value_or(none));
+    const Error none{Errc::kNoSubscriber, "channel " + parcel.channel + " has no subscriber", ""};
+    fail(parcel, subscriptions_.denial("", parcel.key()).value_or(none));
     return true;
   }
   for (const Id& subscriber : *subscribers) {
-    Outgoing copy = record;
+    Outgoing copy = parcel;
     copy.peer_text = subscriber.text();
     const auto progress =
-        subscribers_.try_emplace({subscriber, record.key()}, SubscriberProgress{now}).first;
+        subscribers_.try_emplace({subscriber, parcel.key()}, SubscriberProgress{now}).first;
     // A subscriber is listed without a directory entry if its certificate is not valid by our
     // clock.
     if (subscriber != self_.id && !directory_.find(subscriber)) {
       report(copy, clock_conflict_error(subscriber), Fate::kNotHandled);
     } else if (table_.find(progress->second.cut_off_until)) {
-      report(copy, cut_off_error(record.channel), Fate::kNotHandled);
+      report(copy, cut_off_error(parcel.channel), Fate::kNotHandled);
     } else {
-      start(now, std::move(copy), record.settlement);
+      start(now, std::move(copy), parcel.settlement);
     }
   }
   check_later(now);
-  erase(record);
+  erase(parcel);
   return true;
 }
 
 // Returns false if the subscriber has no backlog.
 bool MessageSender::check_subscriber(Instant now, const Flow& flow, SubscriberProgress& progress) {
-  const auto* records = table_.find_flow(flow.peer, flow.key);
-  auto backlog = records ? table_.of_flow(*records) : std::vector<Record*>();
-  std::erase_if(backlog, [](const Record* record) { return record->kind != Kind::kPublished; });
+  const auto* parcels = table_.find_flow(flow.peer, flow.key);
+  auto backlog = parcels ? table_.of_flow(*parcels) : std::vector<Parcel*>();
+  std::erase_if(backlog, [](const Parcel* parcel) { return parcel->kind != Kind::kPublished; });
   if (backlog.empty()) return false;
 
   update_progress(now, *backlog.front(), progress);
   std::size_t bytes = 0;
-  for (const Record* record : backlog)
-    bytes += record->payload->size() + wire::kRecordOverheadBytes;
+  for (const Parcel* parcel : backlog)
+    bytes += parcel->payload->size() + wire::kParcelOverheadBytes;
   if (backlog.front()->is_reported || !is_stalled_subscriber(bytes, now - progress.last_progress))
     return true;
   // A sole subscriber delays no other, so ordinary flow control applies.
@@ -66,20 +66,20 @@ bool MessageSender::check_subscriber(Instant now, const Flow& flow, SubscriberPr
   return true;
 }
 
-// Reports the whole backlog. Keeps one record, whose acknowledgment shows that the subscriber has
+// Reports the whole backlog. Keeps one parcel, whose acknowledgment shows that the subscriber has
 // caught up, and returns its ID.
-std::uint64_t MessageSender::cut_off(const std::vector<Record*>& backlog) {
-  Record* kept = backlog.front();
-  for (Record* record : backlog) {
+std::uint64_t MessageSender::cut_off(const std::vector<Parcel*>& backlog) {
+  Parcel* kept = backlog.front();
+  for (Parcel* parcel : backlog) {
     // The newest one that was sent, since the subscriber gets it last.
-    if (record->state == State::kSent) kept = record;
+    if (parcel->state == State::kSent) kept = parcel;
   }
   const Error reason = cut_off_error(kept->channel);
-  for (Record* record : backlog) {
-    if (record == kept) {
+  for (Parcel* parcel : backlog) {
+    if (parcel == kept) {
       report(*kept, reason, Fate::kUnknown);
     } else {
-      fail(*record, reason);
+      fail(*parcel, reason);
     }
   }
   kept->is_reported = true;

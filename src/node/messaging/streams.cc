@@ -10,7 +10,7 @@
 
 #include <algorithm>
 
-#include "node/messaging/record_table.h"
+#include "node/messaging/parcel_table.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/port_stream.h"
 #include "proto/wire/signing.h"

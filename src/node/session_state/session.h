@@ -42,7 +42,7 @@ struct SessionMessages {
   std::unique_ptr<Channels> channels;  // set once both epochs are known
   PeerTimeout peer_timeout;
   std::optional<Instant> first_early_frame;  // sent while waiting for the peer's HELLO
-  bool awaits_peer = false;                  // records or streams depend on the peer
+  bool awaits_peer = false;                  // parcels or streams depend on the peer
   bool is_peer_stopping = false;             // it has sent GOAWAY
   std::uint8_t eager_ticks = 0;              // see Messaging::needs_eager_probe()
 

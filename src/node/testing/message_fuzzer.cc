@@ -2,7 +2,7 @@
 #include "node/testing/message_fuzzer.h"
 #include "proto/kv/messages.h"
 #include "proto/wire/kv_channels.h"
-#include "proto/wire/record.h"
+#include "proto/wire/parcel.h"
 
 namespace ginnel::node {
 
@@ -183,13 +183,13 @@ void MessageFuzzer::kv_request(Impostor& to) {
       kv::Probe(),    kv::Get{"a"},       kv::Scan(), kv::Changes{"", rng_.u64()},
       kv::Write{"a"}, kv::Inspect(),      kv::Stop(), kv::Dump(),
       kv::Load(),     kv::ResetFence{"a"}};
-  ByteVector record(wire::RecordHeader::kBytesMax);
-  Writer w(record);
-  encode(wire::RecordHeader{.is_transient = true, .deadline_ms = rng_.u32()}, w);
-  record.resize(w.size());
+  ByteVector parcel(wire::ParcelHeader::kBytesMax);
+  Writer w(parcel);
+  encode(wire::ParcelHeader{.is_transient = true, .deadline_ms = rng_.u32()}, w);
+  parcel.resize(w.size());
   const kv::Request request{{.hub = random_identity().id()}, all[rng_.index(std::size(all))]};
-  std::ranges::copy(kv::encode(request), std::back_inserter(record));
-  send_kv(to, KcpStreamKind::kRequests, record);
+  std::ranges::copy(kv::encode(request), std::back_inserter(parcel));
+  send_kv(to, KcpStreamKind::kRequests, parcel);
 }
 
 void MessageFuzzer::kv_response(Impostor& to) {

@@ -14,7 +14,7 @@
 
 namespace ginnel::wire {
 
-// An application has handled all messages of the record (record.h).
+// An application has handled all messages of the parcel (parcel.h).
 struct MessageAck {
   static constexpr ControlType kControlType = ControlType::kMessageAck;
   static constexpr std::size_t kBytesMax = 8;
@@ -28,7 +28,7 @@ struct MessageAck {
   friend bool operator==(const MessageAck&, const MessageAck&) = default;
 };
 
-// The record was not handled completely.
+// The parcel was not handled completely.
 struct MessageNack {
   static constexpr ControlType kControlType = ControlType::kMessageNack;
   static constexpr std::size_t kBytesMax = 13;
@@ -38,7 +38,7 @@ struct MessageNack {
     kOverloaded = 3,
     kStopping = 4,  // the receiver is shutting down
     kHandlerFailed = 5,
-    kAborted = 6,   // an application had the record, and its outcome is unknown
+    kAborted = 6,   // an application had the parcel, and its outcome is unknown
     kRejected = 7,  // by the handler, permanently
     kStarted = 8,   // the handler is starting; an interim response, which another one follows
     // For durable messages, since wire version 5.
@@ -58,7 +58,7 @@ struct MessageNack {
   friend bool operator==(const MessageNack&, const MessageNack&) = default;
 };
 
-// The receiver is shutting down. No application has received, or will receive, a record with a
+// The receiver is shutting down. No application has received, or will receive, a parcel with a
 // greater ID. Source: RFC 9113 §6.8.
 struct GoAway {
   static constexpr ControlType kControlType = ControlType::kGoAway;

@@ -9,12 +9,12 @@ Result<MessageHeader, Drop> MessageHeader::parse(ConstBytes bytes) {
   MessageHeader out;
   out.size = r.u32le();
   out.message_id = r.u64le();
-  if (out.size > kRecordBytesMax) return Fail(Drop::kTooLong);
+  if (out.size > kParcelBytesMax) return Fail(Drop::kTooLong);
   return finish(r, out);
 }
 
 void encode(const MessageHeader& header, Writer& w) {
-  if (header.size > kRecordBytesMax) return fail(w);
+  if (header.size > kParcelBytesMax) return fail(w);
   w.u32le(header.size).u64le(header.message_id);
 }
 

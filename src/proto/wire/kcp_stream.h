@@ -15,7 +15,7 @@ namespace ginnel::wire {
 inline constexpr std::size_t kChannelBytesMax = 64;
 inline constexpr std::size_t kMessageBytesMax = std::size_t{16} << 20;
 // The largest body on a KCP stream: an application's message and its metadata.
-inline constexpr std::size_t kRecordBytesMax = kMessageBytesMax + 256;
+inline constexpr std::size_t kParcelBytesMax = kMessageBytesMax + 256;
 inline constexpr std::size_t kMessageHeaderBytes = 12;
 inline constexpr std::uint8_t kPriorityMax = 7;  // lowest priority
 inline constexpr std::uint32_t kControlKcpStream = 0;
@@ -71,7 +71,7 @@ struct KcpStreamOpen {
 struct MessageHeader {
   static constexpr std::size_t kBytes = kMessageHeaderBytes;
 
-  std::uint32_t size = 0;        // payload size, at most kRecordBytesMax
+  std::uint32_t size = 0;        // payload size, at most kParcelBytesMax
   std::uint64_t message_id = 0;  // 0 if no ACK is requested
 
   // Errors: kTooLong.

@@ -81,7 +81,7 @@ TEST(KcpStreamReader, FailsPermanentlyOnBadOpenOrLength) {
   EXPECT_EQ(bad_open.drop(), Drop::kBadField);
   EXPECT_EQ(bad_open.feed(encoded(kChat)), 0u);
   ByteVector stream = encoded(kChat);
-  append(stream, *from_hex("010100010000000000000000"));  // kRecordBytesMax + 1
+  append(stream, *from_hex("010100010000000000000000"));  // kParcelBytesMax + 1
   KcpStreamReader too_long;
   too_long.feed(stream);
   EXPECT_EQ(too_long.drop(), Drop::kTooLong);
@@ -89,16 +89,16 @@ TEST(KcpStreamReader, FailsPermanentlyOnBadOpenOrLength) {
 }
 
 TEST(MessageReader, AcceptsMaxSizeMessage) {
-  ByteVector stream = encoded(MessageHeader{kRecordBytesMax, 1});
+  ByteVector stream = encoded(MessageHeader{kParcelBytesMax, 1});
   MessageReader reader;
   reader.feed(stream);
-  const ByteVector chunk(kRecordBytesMax / 16, std::byte{7});
+  const ByteVector chunk(kParcelBytesMax / 16, std::byte{7});
   for (int i = 0; i < 16; ++i) {
     EXPECT_FALSE(reader.ready());
     EXPECT_EQ(reader.feed(chunk), chunk.size());
   }
   ASSERT_TRUE(reader.ready());
-  EXPECT_EQ(reader.take().body.size(), kRecordBytesMax);
+  EXPECT_EQ(reader.take().body.size(), kParcelBytesMax);
 }
 
 TEST(MessageHeader, RoundTrips) {

@@ -22,15 +22,15 @@ class RequestsTest : public NodeTest {
                                      WhenUnserved::kWait);
   }
   // Dequeues Bob's pending requests.
-  std::vector<IncomingRecord> take_requests() {
-    std::vector<IncomingRecord> out;
+  std::vector<IncomingParcel> take_requests() {
+    std::vector<IncomingParcel> out;
     const Id from = alice_->node->self().id;
     while (auto request =
                bob_->node->receiver().take(wire_.now(), from, "sum", KcpStreamKind::kRequests))
       out.push_back(*request);
     return out;
   }
-  void reply(const IncomingRecord& request, std::string_view text,
+  void reply(const IncomingParcel& request, std::string_view text,
              ReplyCode code = ReplyCode::kOk) {
     bob_->node->messages().reply(wire_.now(), request, {code, bytes_of(text)});
   }
@@ -59,9 +59,9 @@ TEST_F(RequestsTest, MatchesRepliesToRequests) {
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one");
   send_request(2, "two");
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingParcel& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 2;
   }));
   EXPECT_EQ(as_string_view(got[0].data), "one");
@@ -78,9 +78,9 @@ TEST_F(RequestsTest, PropagatesResponderErrors) {
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one");
   send_request(2, "two");
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingParcel& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 2;
   }));
   reply(got[0], "", ReplyCode::kFailed);
@@ -107,7 +107,7 @@ TEST_F(RequestsTest, IgnoresReplyAfterTimeout) {
   start_peers();
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one", 2s);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(1s, [&] { return !(got = take_requests()).empty(); }));
   run(3s);
   EXPECT_EQ(completed(1)->reply.error().code, Errc::kTimeout);
@@ -123,7 +123,7 @@ TEST_F(RequestsTest, TransfersLargePayloadsIntact) {
   ByteVector large(3 << 20);
   for (std::size_t i = 0; i < large.size(); ++i) large[i] = static_cast<std::byte>(i * 31 % 251);
   alice_->node->messages().request(wire_.now(), 1, "bob", "sum", large, 600s);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(120s, [&] { return !(got = take_requests()).empty(); }));
   EXPECT_TRUE(equal(got[0].data, large));
   reply(got[0], as_string_view(large));
@@ -135,13 +135,13 @@ TEST_F(RequestsTest, QueuesRepliesUnderBackpressure) {
   start_peers();
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   for (std::uint64_t call = 1; call <= 8; ++call) send_request(call, "x", 300s);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(2s, [&] {
-    for (IncomingRecord& request : take_requests()) got.push_back(std::move(request));
+    for (IncomingParcel& request : take_requests()) got.push_back(std::move(request));
     return got.size() == 8;
   }));
   const std::string large(700'000, 'y');
-  for (const IncomingRecord& request : got) reply(request, large);
+  for (const IncomingParcel& request : got) reply(request, large);
   ASSERT_TRUE(run(120s, [&] { return completed(8) != nullptr; }));
   run(1s);
   for (std::uint64_t call = 1; call <= 8; ++call) {
@@ -154,7 +154,7 @@ TEST_F(RequestsTest, BoundsQueuedRepliesPerPeer) {
   start_peers();
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "x");
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(5s, [&] { return !(got = take_requests()).empty(); }));
   reply(got[0], std::string(std::size_t{8} << 20, 'y'));  // fills the KCP stream
   for (std::size_t i = 0; i < kQueuedRepliesMax; ++i) reply(got[0], "y");
@@ -181,7 +181,7 @@ TEST_F(RequestsTest, QueuesRequestUntilNameResolves) {
   run(3s);
   bob_ = join_and_start("bob");
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(15s, [&] { return !(got = take_requests()).empty(); }));
   reply(got[0], "1");
   EXPECT_TRUE(run(2s, [&] { return completed(1) && completed(1)->reply; }));
@@ -192,14 +192,14 @@ TEST_F(RequestsTest, DeliversRequestAtMostOnce) {
   start_peers();
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(9, "first");
-  std::vector<IncomingRecord> first;
+  std::vector<IncomingParcel> first;
   ASSERT_TRUE(run(1s, [&] { return !(first = take_requests()).empty(); }));
   reply(first[0], "ok");
   ASSERT_TRUE(run(5s, [&] { return completed(9) != nullptr; }));
   const Endpoint alice_at = alice_->host->endpoint;
   wire_.drop = [&](const Endpoint&, const Endpoint& to) { return to == alice_at; };
   send_request(1, "one", 300s);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(5s, [&] { return !(got = take_requests()).empty(); }));
   run(100s);
   wire_.drop = nullptr;
@@ -212,7 +212,7 @@ TEST_F(RequestsTest, PendingRequestsFailWhenPeerLeaves) {
   start_peers();
   bob_->node->receiver().subscribe("sum", KcpStreamKind::kRequests);
   send_request(1, "one", 100s);
-  std::vector<IncomingRecord> got;
+  std::vector<IncomingParcel> got;
   ASSERT_TRUE(run(1s, [&] { return !(got = take_requests()).empty(); }));
   run(5s);  // now the path is direct
   bob_->node->leave(wire_.now());

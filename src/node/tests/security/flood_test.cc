@@ -268,7 +268,7 @@ class MemberFlood : public FloodTest, public ::testing::WithParamInterface<int> 
     if (!attacker_->has_streams()) return;
     const KcpStreamKey key{KcpStreamKind::kRequests, std::string(wire::kKvChannel)};
     const auto deadline_ms = static_cast<std::uint32_t>((now() + 1min).ns / 1'000'000);
-    ByteVector request = wire::to_bytes(wire::RecordHeader{.deadline_ms = deadline_ms});
+    ByteVector request = wire::to_bytes(wire::ParcelHeader{.deadline_ms = deadline_ms});
     request.push_back(std::byte{0xff});
     for (int i = 0; i < 600; ++i) (void)attacker_->channels()->send(key, ++sequence_, request);
   }

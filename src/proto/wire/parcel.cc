@@ -1,4 +1,4 @@
-#include "proto/wire/record.h"
+#include "proto/wire/parcel.h"
 
 #include "proto/wire/fields.h"
 
@@ -33,7 +33,7 @@ Durable read_durable(Reader& r) {
 
 }  // namespace
 
-void encode(const RecordHeader& header, Writer& w) {
+void encode(const ParcelHeader& header, Writer& w) {
   w.u8(static_cast<std::uint8_t>((header.deadline_ms ? kCallFlag : 0) |
                                  (header.is_transient ? kTransientFlag : 0) |
                                  (header.has_headers ? kHeadersFlag : 0)));
@@ -45,9 +45,9 @@ void encode(const RecordHeader& header, Writer& w) {
   w.u32le(durable.deliveries).u64le(durable.label).u64le(durable.after).u8(durable.is_tracked);
 }
 
-Result<Record, Drop> parse_record(ConstBytes body) {
+Result<Parcel, Drop> parse_parcel(ConstBytes body) {
   Reader r(body);
-  Record out;
+  Parcel out;
   const std::uint8_t flags = r.u8();
   out.header.is_transient = (flags & kTransientFlag) != 0;
   if ((flags & kCallFlag) != 0) {

@@ -1,4 +1,4 @@
-// The outgoing records whose outcome is not known yet. Each is in one of these states:
+// The outgoing parcels whose outcome is not known yet. Each is in one of these states:
 //
 //   kUnrouted --> kQueued --> kSent     and kDetached between attempts
 //
@@ -25,23 +25,23 @@ struct Outgoing {
   wire::Durable durable = {};
   bool reports_acceptance = false;  // of a durable message, with DurableAccepted
   std::uint64_t reply_to = 0;
-  // Of the latest attempt. If the caller sets it, the record skips name resolution and needs an
+  // Of the latest attempt. If the caller sets it, the parcel skips name resolution and needs an
   // existing session.
   Id peer = {};
   std::string headers = {};  // of a call, as a header block
 
-  static Outgoing reply(const IncomingRecord& request, Payload encoded, std::uint64_t call = 0);
+  static Outgoing reply(const IncomingParcel& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
   bool is_to_any() const { return is_call() && is_any_target(peer_text); }
   bool is_to_subscribers() const { return kind == Kind::kPublished && peer_text.empty(); }
-  // See wire::RecordHeader.
+  // See wire::ParcelHeader.
   bool is_transient() const {
     return kind == Kind::kPublished || kind == Kind::kRequest || is_to_any();
   }
   KcpStreamKey key() const;
 };
 
-struct OutgoingRecord : Outgoing {
+struct OutgoingParcel : Outgoing {
   enum class State : std::uint8_t {
     kDetached,
     kUnrouted,  // its destination is not known
@@ -72,50 +72,50 @@ struct OutgoingRecord : Outgoing {
   bool is_recalled = false;  // from its current consumer
 };
 
-class RecordTable {
+class ParcelTable {
  public:
   using Ids = std::set<std::uint64_t>;
-  using State = OutgoingRecord::State;
-  struct FlowRecords {
+  using State = OutgoingParcel::State;
+  struct FlowParcels {
     Ids queued, sent;
     std::uint32_t durable = 0;  // among both
   };
-  struct PeerRecords {
-    std::map<KcpStreamKey, FlowRecords> flows;  // none is empty
-    Ids heads;                                  // the first queued record of each flow
+  struct PeerParcels {
+    std::map<KcpStreamKey, FlowParcels> flows;  // none is empty
+    Ids heads;                                  // the first queued parcel of each flow
     std::size_t replies = 0;
   };
 
-  // References to a record stay valid until it is erased.
-  OutgoingRecord& add(OutgoingRecord record);
-  void erase(OutgoingRecord& record);
-  // kQueued and kSent use `record.peer`, which must not change in those states.
-  void set_state(OutgoingRecord& record, State state);
+  // References to a parcel stay valid until it is erased.
+  OutgoingParcel& add(OutgoingParcel parcel);
+  void erase(OutgoingParcel& parcel);
+  // kQueued and kSent use `parcel.peer`, which must not change in those states.
+  void set_state(OutgoingParcel& parcel, State state);
 
-  OutgoingRecord* find(std::uint64_t id);
-  const PeerRecords* find_peer(const Id& peer) const;
-  FlowRecords* find_flow(const Id& peer, const KcpStreamKey& key);
-  // Returns the first unrouted record with this peer name and channel.
-  OutgoingRecord* first_unrouted(const std::string& peer_text, const KcpStreamKey& key);
+  OutgoingParcel* find(std::uint64_t id);
+  const PeerParcels* find_peer(const Id& peer) const;
+  FlowParcels* find_flow(const Id& peer, const KcpStreamKey& key);
+  // Returns the first unrouted parcel with this peer name and channel.
+  OutgoingParcel* first_unrouted(const std::string& peer_text, const KcpStreamKey& key);
 
-  // These return snapshots, so the caller may change or erase the record at hand.
-  std::vector<OutgoingRecord*> unrouted_heads();
-  std::vector<OutgoingRecord*> of_peer(const Id& peer);
-  std::vector<OutgoingRecord*> of_flow(const FlowRecords& flow);
-  std::vector<OutgoingRecord*> of_call(std::uint64_t call);
+  // These return snapshots, so the caller may change or erase the parcel at hand.
+  std::vector<OutgoingParcel*> unrouted_heads();
+  std::vector<OutgoingParcel*> of_peer(const Id& peer);
+  std::vector<OutgoingParcel*> of_flow(const FlowParcels& flow);
+  std::vector<OutgoingParcel*> of_call(std::uint64_t call);
 
   std::vector<Id> peers() const;
   bool has_unrouted() const { return !unrouted_.empty(); }
-  const std::map<std::uint64_t, OutgoingRecord>& all() const { return records_; }
+  const std::map<std::uint64_t, OutgoingParcel>& all() const { return parcels_; }
 
  private:
-  void link(const OutgoingRecord& record, State state);
-  void unlink(const OutgoingRecord& record, State state);
+  void link(const OutgoingParcel& parcel, State state);
+  void unlink(const OutgoingParcel& parcel, State state);
 
-  std::map<std::uint64_t, OutgoingRecord> records_;
+  std::map<std::uint64_t, OutgoingParcel> parcels_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> by_call_;  // call, ID
   std::map<std::pair<std::string, KcpStreamKey>, Ids> unrouted_;
-  std::map<Id, PeerRecords> peers_;
+  std::map<Id, PeerParcels> peers_;
 };
 
 }  // namespace ginnel::node

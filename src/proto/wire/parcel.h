@@ -1,5 +1,5 @@
-// A record is the unit that a receiver confirms: a batch of messages, or one *call*, which is an
-// acknowledged message or a request. Records and replies are the messages of a KCP stream
+// A parcel is the unit that a receiver confirms: a batch of messages, or one *call*, which is an
+// acknowledged message or a request. Parcels and replies are the messages of a KCP stream
 // (kcp_stream.h).
 //
 //   batch   0  flags u8    1  {length u32le, headers, data}…
@@ -26,10 +26,10 @@ inline constexpr std::uint32_t kMessageHasHeaders = std::uint32_t{1} << 31;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{32} << 10;
 inline constexpr std::size_t kDurableIdBytesMax = 64;
 inline constexpr std::size_t kErrorTextBytesMax = 1024;
-// Charged against each limit in addition to the size of a record.
-inline constexpr std::size_t kRecordOverheadBytes = 512;
+// Charged against each limit in addition to the size of a parcel.
+inline constexpr std::size_t kParcelOverheadBytes = 512;
 
-// Describes one attempt to deliver a durable message. Other records have only the empty id.
+// Describes one attempt to deliver a durable message. Other parcels have only the empty id.
 struct Durable {
   static constexpr std::size_t kBytesMax = 22 + kDurableIdBytesMax;
 
@@ -41,7 +41,7 @@ struct Durable {
   explicit operator bool() const { return !id.empty(); }
 };
 
-struct RecordHeader {
+struct ParcelHeader {
   static constexpr std::size_t kBytesMax = 5 + Durable::kBytesMax;
 
   bool is_transient = false;  // rejected, rather than held, if there is no subscriber
@@ -49,15 +49,15 @@ struct RecordHeader {
   Durable durable = {};
   bool has_headers = false;  // of a call; append_headers() must follow encode()
 };
-void encode(const RecordHeader& header, Writer& w);
+void encode(const ParcelHeader& header, Writer& w);
 
-struct Record {
-  RecordHeader header;
+struct Parcel {
+  ParcelHeader header;
   ConstBytes payload;
   std::string_view headers = {};  // of a call
 };
 // Errors: kBadField (unknown flags, invalid batch or headers), kTooShort, kTooLong.
-Result<Record, Drop> parse_record(ConstBytes body);
+Result<Parcel, Drop> parse_parcel(ConstBytes body);
 
 // Appends nothing if `block` is empty.
 void append_headers(ByteVector& out, std::string_view block);
