@@ -141,6 +141,45 @@ def report(error: BaseException) -> None:
     asyncio.get_running_loop().call_exception_handler({"message": "a Ginnel handler failed", "exception": error})
 
 
+async def run_request_handler(respond: Callable[[Request], Awaitable[None]], request: Request) -> None:
+    """Awaits `respond` for a request or query, and cancels it if the requester stops waiting before it has replied."""
+    loop, timeout = asyncio.get_running_loop(), asyncio.timeout(None)
+    # A handler may keep its request to answer it later. If it then drops the request, that must fail at once, so the
+    # callbacks below reach it only through this list, which is emptied when the handler ends.
+    running = [request]
+    timer: asyncio.TimerHandle
+
+    def expire(is_first: bool = False) -> None:
+        nonlocal timer
+        timer.cancel()
+        # A handler may go on working after its reply.
+        if not running or running[0]._is_answered or timeout.expired():
+            return
+        if running[0].canceled:
+            timeout.reschedule(0)
+            return
+        # Repeated, because a loop with a coarse clock, as on Windows, runs timers early.
+        timer = loop.call_later(running[0].remaining(), expire)
+        if is_first:
+            running[0].on_cancel(threadsafe(expire))
+
+    timer = loop.call_later(min(request.remaining(), _WATCH_DELAY_SECONDS), expire, True)
+    try:
+        async with timeout:
+            await respond(request)
+    except ApplicationError as error:
+        request._fail_if_pending(error)
+    except BaseException as error:
+        request._fail_if_pending()
+        if not isinstance(error, Exception):
+            raise
+        if not (timeout.expired() and isinstance(error, TimeoutError)):
+            report(error)
+    finally:
+        timer.cancel()
+        running.clear()
+
+
 class Receiver(Generic[T]):
     """A subscription that one task reads with `async for`.
 
@@ -337,43 +376,11 @@ class RequestReceiver(InboxReceiver[Request]):
         if not (request := await anext(self, None)):
             return
         self._spawn(self.run(respond))
-        task, timeout = asyncio.current_task(), asyncio.timeout(None)
+        task = asyncio.current_task()
         self._running[task] = request
-        loop = asyncio.get_running_loop()
-        timer: asyncio.TimerHandle
-
-        def expire(request: Request, is_first: bool = False) -> None:
-            nonlocal timer
-            timer.cancel()
-            # A handler may go on working after its reply.
-            if request._is_answered or task not in self._running or timeout.expired():
-                return
-            if request.canceled:
-                timeout.reschedule(0)
-                return
-            # Repeated, because a loop with a coarse clock, as on Windows, runs timers early.
-            timer = loop.call_later(request.remaining(), expire, request)
-            if is_first:  # a reference to the request would keep it from failing once it is dropped
-                request.on_cancel(threadsafe(expire_if_running))
-
-        def expire_if_running() -> None:
-            if task in self._running:
-                expire(self._running[task])
-
-        timer = loop.call_later(min(request.remaining(), _WATCH_DELAY_SECONDS), expire, request, True)
         try:
-            async with timeout:
-                await respond(request)
-        except ApplicationError as error:
-            request._fail_if_pending(error)
-        except BaseException as error:
-            request._fail_if_pending()
-            if not isinstance(error, Exception):
-                raise
-            if not (timeout.expired() and isinstance(error, TimeoutError)):
-                report(error)
+            await run_request_handler(respond, request)
         finally:
-            timer.cancel()
             del self._running[task]
 
 
