@@ -28,7 +28,7 @@ from typing import Any, Generic, ParamSpec
 from . import _admin, _diagnostics, _gossip, _metadata, _node, _outbox, _stream
 from ._aio_bridge import (ConcurrentReceiver, EventReceiver, InboxReceiver, MessageReceiver, Receiver, RequestReceiver,
                           SendQueues, StreamReceiver, awaitable, completion, is_own_cancellation, report, resolve,
-                          thread_completion, threadsafe, when_ready)
+                          run_request_handler, thread_completion, threadsafe, when_ready)
 from ._aio_kv import Kv, KvWatch
 from ._call import Code, Data, GinnelError, Handler, Headers, StrPath, reject_async, to_bytes
 from ._future import Future, start, to_none
@@ -387,14 +387,11 @@ class Gossip:
         """Runs `handler` in a new task for each query, until its deadline. See `ginnel.Gossip.on_query()`."""
 
         async def respond(query: Request) -> None:
-            try:
-                response: Any = await asyncio.wait_for(resolve(handler(query)), query.remaining())
-                if response is not None:
-                    query.reply(response)
-            except Exception as error:
-                report(error)
+            response: Any = await resolve(handler(query))
+            if response is not None:
+                query.reply(response)
 
-        return self.queries(name)._serve(respond)
+        return self.queries(name)._serve(lambda query: run_request_handler(respond, query))
 
 
 class Stream:

@@ -143,6 +143,27 @@ def test_close_waits_for_query_handlers(api, origin, run_async, workdir):
     assert not run_async(test)
 
 
+def test_query_handler_runs_until_its_deadline(run_async, monkeypatch):
+    """asyncio runs a timer as soon as it is due within the resolution of the clock, which is 16 ms on Windows."""
+
+    async def test(node):
+        monkeypatch.setattr(asyncio.get_running_loop(), "_clock_resolution", 0.5)
+        remaining = asyncio.Queue()
+
+        async def never_finish(query):
+            try:
+                while True:
+                    await asyncio.sleep(0)
+            finally:
+                remaining.put_nowait(query.remaining())
+
+        with node.gossip().on_query("endless", never_finish):
+            await node.gossip().query("endless", timeout=1, members=node.name)
+            assert await remaining.get() == 0
+
+    assert not run_async(test)
+
+
 def test_query_arguments(origin):
     assert origin.gossip().query("restart", members=[]) == ([], {})
     for arguments in ({"timeout": 0}, {"timeout": -1}, {"max_responses": -1}):
