@@ -28,14 +28,21 @@ class Kv:
         self._node, self._raw, self._receivers = node, node.kv, receivers
 
     def watch(self, prefix: str = "") -> KvWatch:
-        """Reports the entries whose keys start with `prefix`, and then each change. See `ginnel.Kv.watch()`."""
+        """Returns a `KvWatch` that yields a `KvEntry` for each key that starts with `prefix`, and then each change in order.
+
+        A watch outlasts outages. If it has missed changes, it yields the difference to the current state.
+        """
         watch = KvWatch(self._node, prefix)
         self._receivers.add(watch)
         return watch
 
 
 class KvWatch(Receiver[KvEntry]):
-    """A `Receiver` that behaves like `ginnel.KvCursor`. A canceled wait loses nothing."""
+    """A watch that one task reads at its own pace, with `async for` or `read()`. A canceled wait loses nothing.
+
+    Reading waits while the store or the daemon is unavailable. It raises other errors, such as `Code.DENIED`, and can
+    then be continued. Unlike other receivers, a watch stays open when its `async for` loop is left.
+    """
 
     def __init__(self, node: Node, prefix: str) -> None:
         super().__init__()
@@ -43,16 +50,19 @@ class KvWatch(Receiver[KvEntry]):
 
     @property
     def synced(self) -> bool:
-        """See `ginnel.KvCursor.synced`."""
+        """True once the current entries have been read. False from an interruption until reading has caught up."""
         return self._buffer.synced
 
     @property
     def error(self) -> GinnelError | None:
-        """See `ginnel.KvCursor.error`."""
+        """The cause of the current interruption, or None. Like `synced`, it is updated by reading."""
         return self._buffer.error
 
     async def read(self) -> KvEntries:
-        """See `ginnel.KvCursor.read()`."""
+        """Waits for the next batch and returns it. The first one holds the current entries, and may be empty.
+
+        Fails with `Code.CLOSED` once the watch is canceled or the node is closed.
+        """
         while not self._buffer.poll():
             await self._wait()
         return self._buffer.take_batch()

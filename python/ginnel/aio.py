@@ -7,14 +7,18 @@
         async for message in node.messages("chat"):
             print(message.text)
 
-Methods behave like those of the blocking classes. Use an object only on the event loop that created it. The
-protocol runs on its own thread, so a busy loop does not cause timeouts or the loss of locks.
+**Threads.** An object belongs to the event loop that created it, and is not thread-safe. Its handlers run on that
+loop, so they must not block. The protocol runs on a thread of its own, so a busy loop delays your handlers, but does
+not cost the node its connections or locks.
 
-Handlers may be plain or `async def` functions. Their exceptions go to the loop's exception handler. Waits
-without a `timeout` argument can be limited with `asyncio.timeout()`.
+**Errors.** A call that fails raises `ginnel.GinnelError`, whose `code` says why. For `Code.TIMEOUT`, that is also a
+`TimeoutError`. Handlers may be plain or `async def` functions, and their exceptions go to the loop's exception handler.
 
-Canceling a task cancels its call; see `ginnel.Future.cancel()`. A wait takes no thread, but a node has one more
-while it starts, opens an outbox or closes. Canceling those calls waits until they have undone their work.
+**Timeouts** are in seconds, and None means no limit. Limit a call that has no `timeout` with `asyncio.timeout()`.
+
+**Cancellation.** Canceling a task cancels the call that it awaits, and frees what the call holds. It cannot recall
+what has been sent: a message may still be handled, and a write may still be applied. Starting a node, opening an
+outbox and closing a node each use a temporary thread, so canceling them waits until that has undone its work.
 """
 from __future__ import annotations
 
@@ -64,8 +68,14 @@ class Node:
     Create one with `await Node.create()`, `join()`, `open()` or `attach()`, which take the arguments of
     `ginnel.Node` except `external`. The attributes are `id`, `name`, `kv` and `metadata`.
 
-    These are awaitable forms of the methods of `ginnel.Node`: `wait_online`, `wait_visible`, `request`, `send_acked`,
-    `send_datagram` and `master`.
+    These coroutines have the arguments and errors of the `ginnel.Node` methods with the same names:
+
+    - `wait_online` returns once the node has registered with a hub.
+    - `wait_visible` returns once the other nodes know this node's subscriptions.
+    - `request` returns the reply as a `Message`. If it is canceled, the responder's handler is told.
+    - `send_acked` returns the list of the recipients that failed, which is empty on success.
+    - `send_datagram` returns once the datagram is queued.
+    - `master` returns the current `Master`, or None.
     """
 
     create = _Factory(_node.Node.create)
@@ -99,9 +109,12 @@ class Node:
     async def close(self, linger: float | None = None) -> int:
         """Closes the node, and returns the number of undelivered messages.
 
-        Drains like `ginnel.Node.close()`: handlers, and `async for` loops in other tasks, go on with what has
-        arrived. Handlers that are still running after three quarters of `linger` are canceled. Closing waits as long for
-        accepted streams, so close those that the calling task holds first. Cancellation ends the linger time.
+        First drains the node for up to `linger` seconds (default: as given to `join()`). Sent messages are delivered,
+        while handlers, and `async for` loops in other tasks, go on with what has arrived. Handlers that are still running
+        after three quarters of that time are canceled, which leaves the rest for telling their senders.
+
+        Draining also waits for accepted streams, so first close those that the calling task holds. Canceling this call
+        ends the draining, and the node still closes. Afterward, every `Receiver` has ended and every `Stream` is reset.
         """
         linger = self._node._linger if linger is None else linger
         inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
@@ -135,46 +148,87 @@ class Node:
         _node._warn_undelivered(await self.close())
 
     async def send(self, peer: str, channel: str, data: Data, *, headers: Headers | None = None) -> None:
-        """Queues a message, waiting while the send window is full. A canceled call may have queued it.
+        """Queues a message of up to 16 MiB, waiting while the send window is full. A canceled call may have queued it.
 
+        Returning does not mean that the message has arrived: `flush()` and `undelivered()` report later failures.
         Concurrent calls with the same `peer` and `channel` arguments keep the order in which they started.
         """
         await self._sends.submit((peer, channel), lambda: self._node.send(peer, channel, data, headers=headers))
 
     async def publish(self, channel: str, data: Data, *, headers: Headers | None = None) -> None:
-        """Like `send()`, to all current subscribers. See `ginnel.Node.publish()`."""
+        """Queues a message for every current subscriber of `channel`. Waiting and cancellation are as for `send()`.
+
+        It succeeds even if nobody subscribes. `flush()` and `undelivered()` then report `Code.NO_SUBSCRIBER`, or
+        `Code.DENIED` if the access rules exclude every subscriber.
+        """
         await self._sends.submit(channel, lambda: self._node.publish(channel, data, headers=headers))
 
     async def open_stream(self, peer: str, channel: str, timeout: float | None = 10) -> Stream:
-        """See `ginnel.Node.open_stream()`."""
+        """Opens a `Stream` to the program that listens on `channel` at `peer`, which may be `"@any"`.
+
+        Returns once that program has accepted it, and waits for at most `timeout`. Cancellation withdraws the attempt,
+        and resets a stream that was opened at the same moment.
+        """
         return self._adopt(await completion(start(self._node.open_stream, peer, channel, timeout), _stream.Stream.reset))
 
     def listen(self, port: int) -> ListeningSocket:
-        """See `ginnel.Node.listen()`. Pass the result as `sock` to `asyncio.start_server()` or `create_server()`."""
+        """Returns a listening Unix socket that accepts the peers' connections to `port`. Linux only.
+
+        Pass it as `sock` to `asyncio.start_server()` or `loop.create_server()`. Closing it withdraws the port from the
+        network. A Unix socket cannot be reset, so a truncated connection just ends; `whois()` then fails.
+        """
         return self._node.listen(port)
 
     def listen_path(self, port: int) -> SocketPath:
-        """See `ginnel.Node.listen_path()`."""
+        """Like `listen()`, for a server that creates its own Unix socket, as grpcio does.
+
+        The server must listen at the result's `path`. The result's `cancel()` stops new connections.
+        """
         return self._node.listen_path(port)
 
     def whois(self, connection: Connection) -> Identity:
-        """See `ginnel.Node.whois()`. A transport has the socket as `get_extra_info("socket")`."""
+        """Returns the verified `Identity` of the peer behind an accepted socket, given that socket or its remote address.
+
+        An asyncio transport or `StreamWriter` has the socket as `get_extra_info("socket")`. Fails with
+        `Code.UNKNOWN_PEER` if the connection is not from a peer, or was truncated. Pass an address only if the server
+        listens on no other Unix socket, whose clients could choose their address.
+        """
         return self._node.whois(connection)
 
     async def dial(self, peer: str, port: int, timeout: float | None = 10) -> DialedSocket:
-        """See `ginnel.Node.dial()`. Pass the result as `sock` to `asyncio.open_connection()` or `create_connection()`."""
+        """Returns a non-blocking TCP socket that is connected to `port` on `peer`, or raises the reason. Linux only.
+
+        Pass it as `sock` to `asyncio.open_connection()` or `loop.create_connection()`. With `"@any"`, listeners are tried
+        until one accepts, and the socket's `peer` is its Id. Cancellation closes a connection that was made at the same
+        moment.
+        """
         out = await completion(start(self._node.dial, peer, port, timeout), socket.socket.close)
         out.setblocking(False)
         return out
 
     def forward(self, peer: str, port: int, timeout: float | None = 10) -> SocketPath:
-        """See `ginnel.Node.forward()`."""
+        """Creates a Unix socket whose connections go to `port` on `peer`, for clients such as aiohttp's `UnixConnector`.
+
+        Give the client the result's `path`. Nothing is dialed until it connects, and `timeout` applies to each connection.
+        If one fails, the client sees only an end of file, and the reason goes to the node's log.
+        """
         return self._node.forward(peer, port, timeout)
 
     async def open_outbox(self, path: StrPath | None = None, *, max_bytes: int | None = None,
                           on_expired: Handler[_outbox.Expired] | None = None,
                           max_deliveries: int | None = None) -> Outbox:
-        """See `ginnel.Node.open_outbox()`. `on_expired` runs for one message at a time, after this call returns."""
+        """Opens or creates an `Outbox` for durable sends, and resumes the delivery of its messages.
+
+        - `path`: the SQLite file. Defaults to `outbox.db` in the state directory. Attached and ephemeral nodes need a path.
+        - `max_bytes`: the capacity. Defaults to 256 MiB.
+        - `on_expired`: a handler for each `Expired` message. It runs in a task of its own, for one message at a time, and
+          only after this call has returned. The message is deleted once the handler has returned, and reported again if
+          it raises. Without a handler, no message expires.
+        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to 20.
+
+        Fails with `Code.ALREADY_RUNNING` if the file is open elsewhere, and with `Code.FILE` if it is corrupt. A canceled
+        call ends only once it has released the file.
+        """
         runner = _ExpiryRunner()
         add = threadsafe(runner.add) if on_expired else None
         raw = await thread_completion(_outbox.open_outbox(self._node, path, max_bytes, add, max_deliveries),
@@ -185,16 +239,21 @@ class Node:
         return Outbox(raw, runner)
 
     async def lock(self, name: str, timeout: float | None = None, on_lost: Handler[GinnelError] | None = None) -> Lock:
-        """Acquires a lock, as in `with await node.lock(name) as lock`. `on_lost` must be a plain function.
+        """Acquires the network-wide lock `name` and returns a `Lock`, as in `with await node.lock(name) as lock`.
 
-        With a timeout of 0, fails with `Code.WOULD_BLOCK` if the lock is held. Cancellation withdraws the request.
+        After `timeout`, fails with `Code.TIMEOUT`, or with `Code.NO_QUORUM` if there is no Master. With a timeout of 0,
+        fails with `Code.WOULD_BLOCK` if the lock is held. Cancellation withdraws the request, and releases a lock that
+        was granted at the same moment.
+
+        Losing the lock does not cancel your task. Instead, `Lock.held` becomes false, and `on_lost(GinnelError)` is
+        called on the event loop. It must be a plain function, and can cancel the task.
         """
         reject_async(on_lost)
         lost = threadsafe(on_lost) if on_lost else None
         return await completion(start(self._node.lock, name, timeout, lost), Lock.release)
 
     def messages(self, channel: str) -> Receiver[Message]:
-        """Subscribes to messages.
+        """Subscribes to `channel`, and returns a `Receiver` that yields each `Message`.
 
         A message is confirmed to its sender when the next one is requested, so after the loop body has finished.
         Leaving the loop with an exception, `break` or `return` fails an acknowledged message; to stop after it, call
@@ -205,23 +264,35 @@ class Node:
         return MessageReceiver(self._receivers, self._node, channel, consumer())
 
     def observed(self, channel: str) -> Receiver[Message]:
-        """Like `messages()`, but only looks; see `ginnel.Node.observe()`."""
+        """Like `messages()`, but takes nothing from the programs that consume the channel.
+
+        An observer is never chosen by `"@any"`, and never acknowledges a durable message.
+        """
         return MessageReceiver(self._receivers, self._node, channel, lib.ginnel_inbox_open_observer)
 
     def requests(self, channel: str) -> Receiver[Request]:
-        """Subscribes to requests. Answer each with `Request.reply()` or `Request.fail()`."""
+        """Subscribes to `channel`, and returns a `Receiver` that yields each `Request`.
+
+        Answer each with `Request.reply()` or `Request.fail()`, at once or later. One that is dropped unanswered fails with
+        `Code.REPLY_FAILED`. Unlike `on_request()`, this leaves it to you to check `Request.canceled`, and to retry a reply
+        that fails with `Code.WOULD_BLOCK`.
+        """
         return RequestReceiver(self._receivers, self._node, channel)
 
     def streams(self, channel: str) -> Receiver[Stream]:
-        """Accepts incoming streams."""
+        """Listens on `channel`, and returns a `Receiver` that yields each incoming `Stream`. You must close those."""
         return StreamReceiver(self._receivers, lambda add: self._node.on_stream(channel, add), convert=self._adopt)
 
     def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1,
                    max_running_time: float | None = None) -> Receiver[Message]:
         """Runs `handler` for up to `concurrency` messages at a time. Each is acknowledged once its handler has succeeded.
 
+        Returns a `Receiver`, whose `cancel()` unsubscribes; do not iterate over it. If the handler raises, an acknowledged
+        send fails, and a durable message is sent again. So is a durable message that takes longer than
+        `max_running_time`, although its handler is not canceled. With a `concurrency` above 1, messages finish in any order.
+
         If `close()` or `Receiver.cancel()` cancels the handler, the sender is told that the outcome is unknown, as it is
-        for the later messages of the same batch. See `ginnel.Node.on_message()` for `max_running_time`.
+        for the later messages of the same batch.
         """
         open_inbox = consumer(concurrency, max_running_time)
         if concurrency > 1:
@@ -233,14 +304,17 @@ class Node:
         return receiver
 
     def observe(self, channel: str, handler: Handler[Message]) -> Receiver[Message]:
-        """Like `on_message()`, but only looks; see `ginnel.Node.observe()`."""
+        """Runs `handler` for each message that `observed()` would yield, one at a time, until the result is canceled."""
         receiver = MessageReceiver(self._receivers, self._node, channel, lib.ginnel_inbox_open_observer)
         receiver._spawn(receiver.run(handler))
         return receiver
 
     def on_request(self, channel: str,
                    handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
-        """Runs `handler` in a new task for each request. It replies as in `ginnel.Node.on_request()`.
+        """Runs `handler` in a new task for each request, until the returned `Receiver` is canceled.
+
+        The handler returns the reply's data, or returns None and uses `Request.reply()` or `Request.fail()`. If it raises,
+        the requester gets `Code.REPLY_FAILED`, with the code and text of a `ginnel.ApplicationError` if it was one.
 
         A handler that has not replied is canceled when its request is (see `Request.canceled`); use `asyncio.shield()` for
         work that must finish. If deadlines keep passing, fewer handlers run at once and the excess requests are refused.
@@ -271,31 +345,39 @@ class Node:
         return self.streams(channel)._serve(serve)
 
     def undelivered(self) -> Receiver[Undelivered]:
-        """Reports messages that `send()` accepted but could not deliver."""
+        """Yields an `Undelivered` for each message that `send()` or `publish()` accepted but could not deliver."""
         return EventReceiver(self._receivers, self._node.on_undelivered)
 
     def watch_connection(self) -> Receiver[str]:
-        """Reports the current state and then each change. See `ginnel.Node.on_connection()`."""
+        """Yields the state of this node's connection to the network, and then each change.
+
+        The state is `"online"` (registered with a hub, or a hub itself), `"offline"` (no hub is reachable, or an attached
+        node has lost its daemon) or `"revoked"`.
+        """
         return EventReceiver(self._receivers, self._node.on_connection)
 
     def watch_master(self) -> Receiver[Master | None]:
-        """Reports the current Master, and then the latest one after each change."""
+        """Yields the current `Master` or None, and then each change. A slow reader gets only the latest one."""
         return EventReceiver(self._receivers, self._node.on_master, lambda _: "master")
 
     def admin(self, passphrase: str | None = None) -> Admin:
-        """See `ginnel.Node.admin()`."""
+        """Returns the `Admin` calls. `passphrase` decrypts this node's admin key, if that is encrypted."""
         return Admin(self._node.admin(passphrase))
 
     def diagnostics(self) -> Diagnostics:
-        """See `ginnel.Node.diagnostics()`."""
+        """Returns the `Diagnostics` calls, for the status of peers, hubs and paths."""
         return Diagnostics(self._node.diagnostics(), self._receivers)
 
     def gossip(self) -> Gossip:
-        """See `ginnel.Node.gossip()`."""
+        """Returns the `Gossip` calls, for the member list, member tags and queries."""
         return Gossip(self._node.gossip(), self._receivers)
 
     async def flush(self, timeout: float | None = None) -> None:
-        """See `ginnel.Node.flush()`. If it is canceled, the next `flush()` or `close()` reports its failure."""
+        """Waits until the receiving applications have handled everything queued so far.
+
+        Fails with `Code.TIMEOUT`, or with the error of a message that has failed since the previous flush. Cancellation
+        hides no such error: the next `flush()` raises it, or `close()` counts it.
+        """
 
         def keep_failure(error: GinnelError | None) -> None:
             if error and error.code not in (Code.CANCELLED, Code.TIMEOUT, Code.CLOSED):
@@ -306,7 +388,7 @@ class Node:
             raise self._flush_failures.pop(0)
 
     def max_datagram(self, peer: str) -> int:
-        """See `ginnel.Node.max_datagram()`."""
+        """Returns the largest payload that `send_datagram()` accepts for `peer`, in bytes."""
         return self._node.max_datagram(peer)
 
     def _adopt(self, raw: _stream.Stream) -> Stream:
@@ -316,7 +398,11 @@ class Node:
 
 
 class Admin:
-    """Has awaitable forms of all methods of `ginnel.Admin`."""
+    """Administers tokens, nodes and the policy, with a coroutine for each method of `ginnel.Admin`.
+
+    Changes fail with `Code.DENIED` unless this node has an admin key. On a peer, they wait until a hub has stored
+    them. A canceled change may still take effect.
+    """
 
     invite = awaitable(_admin.Admin.invite)
     cancel_invite = awaitable(_admin.Admin.cancel_invite)
@@ -334,7 +420,11 @@ class Admin:
 
     async def add_key(self, root_key_file: StrPath, *, name: str | None = None, root_passphrase: str | None = None,
                       passphrase: str | None = None) -> None:
-        """See `ginnel.Admin.add_key()`. The event loop's default executor decrypts the root key."""
+        """Generates an admin key on this node, and appoints it with the root key in `root_key_file`.
+
+        `root_passphrase` decrypts the root key, and `passphrase` encrypts the new key. Decryption is slow, so it runs in
+        the event loop's default executor. A canceled call may still appoint the key.
+        """
 
         def begin() -> Future[None]:
             return start(self._raw.add_key, root_key_file, name=name, root_passphrase=root_passphrase, passphrase=passphrase)
@@ -343,7 +433,11 @@ class Admin:
 
 
 class Diagnostics:
-    """Has awaitable forms of the blocking methods of `ginnel.Diagnostics`."""
+    """The status of peers, hubs and paths.
+
+    The coroutines `peers`, `hubs`, `why`, `endpoints`, `subscribers` and `responders` have the arguments and results
+    of those of `ginnel.Diagnostics`. They only read, so canceling them has no effect on the node.
+    """
 
     peers = awaitable(_diagnostics.Diagnostics.peers)
     hubs = awaitable(_diagnostics.Diagnostics.hubs)
@@ -356,12 +450,16 @@ class Diagnostics:
         self._raw, self._receivers = raw, receivers
 
     def watch_paths(self) -> Receiver[Peer]:
-        """Reports the latest state of each peer whose path changes."""
+        """Yields a `Peer` whenever the path to it changes. A slow reader gets only the latest state of each peer."""
         return EventReceiver(self._receivers, self._raw.on_path, lambda peer: peer.name)
 
 
 class Gossip:
-    """Has awaitable forms of the blocking methods of `ginnel.Gossip`."""
+    """The network's member list, member tags and queries.
+
+    The coroutines `members`, `change_tags` and `query` have the arguments and results of those of `ginnel.Gossip`.
+    A canceled change may still take effect, and a canceled query may still reach its handlers.
+    """
 
     members = awaitable(_gossip.Gossip.members)
     change_tags = awaitable(_gossip.Gossip.change_tags)
@@ -371,11 +469,17 @@ class Gossip:
         self._raw, self._receivers = raw, receivers
 
     def watch_members(self) -> Receiver[Member]:
-        """Reports the latest state of each member that changes."""
+        """Yields a `Member` when it joins, changes, becomes suspect, fails or leaves.
+
+        A slow reader gets only the latest state of each member.
+        """
         return EventReceiver(self._receivers, self._raw.on_member, lambda member: member.name)
 
     def queries(self, name: str) -> Receiver[Request]:
-        """Subscribes to gossip queries. Answer them with `Request.reply()`."""
+        """Yields each gossip query with this name, as a `Request`.
+
+        Answer with `Request.reply()`, which fails with `Code.TIMEOUT` once the query has ended.
+        """
 
         def subscribe(add: Any) -> Subscription:
             return self._raw.on_query(name, add)
@@ -384,7 +488,11 @@ class Gossip:
 
     def on_query(self, name: str,
                  handler: Callable[[Request], Awaitable[Data | None] | Data | None]) -> Receiver[Request]:
-        """Runs `handler` in a new task for each query, until its deadline. See `ginnel.Gossip.on_query()`."""
+        """Runs `handler` in a new task for each query with this name, until the returned `Receiver` is canceled.
+
+        The handler returns a response of up to about 900 bytes, or None to send nothing. It is canceled if it has not
+        responded by the query's deadline. Queries have no negative response, so the sender does not learn of a failure.
+        """
 
         async def respond(query: Request) -> None:
             response: Any = await resolve(handler(query))
@@ -446,19 +554,26 @@ class Stream:
             raise
 
     def finish(self) -> None:
-        """See `ginnel.Stream.finish()`."""
+        """Half-closes the stream: the peer reads what has been written, and then the end. Reading remains possible.
+
+        If a `write()` is still waiting, its data would be cut short, so this resets the stream and fails with `Code.CLOSED`.
+        """
         try:
             self._raw.finish()
         finally:
             self._wake()
 
     def reset(self) -> None:
-        """See `ginnel.Stream.reset()`."""
+        """Aborts both directions, and discards data that is in transit. Tasks that wait in this stream get an error."""
         self._raw.reset()
         self._wake()
 
     async def close(self, timeout: float | None = 10) -> None:
-        """See `ginnel.Stream.close()`. Fails with `Code.TIMEOUT` if the peer does not finish in time."""
+        """Half-closes the stream, waits for the peer to finish too, and releases the stream.
+
+        Fails with `Code.TIMEOUT` if the peer does not finish in time. Written data is still delivered after that, or after
+        cancellation, and `Node.flush()` reports its loss. Data that is left to read is discarded with a `RuntimeWarning`.
+        """
         try:
             if not self._raw.closed:
                 self.finish()
@@ -532,7 +647,13 @@ class _ExpiryRunner:
 
 
 class Outbox:
-    """A persistent queue of outgoing messages, with awaitable versions of the methods of `ginnel.Outbox`.
+    """A persistent queue of outgoing messages, each of which is delivered at least once.
+
+    These coroutines have the arguments and errors of the `ginnel.Outbox` methods with the same names:
+
+    - `send` returns the message's id once the message is on disk.
+    - `flush` returns once every message has been acknowledged, has expired or is a dead letter.
+    - `dead_letters` lists the dead letters. `retry_dead_letter` and `remove_dead_letter` return how many had the id.
 
     A canceled `send` still stores its message. If concurrent calls hold over 16 MiB, a further one blocks the event loop
     for one commit. Leaving an `async with` block closes the outbox.
@@ -553,7 +674,10 @@ class Outbox:
         return self._raw.pending
 
     async def close(self) -> None:
-        """See `ginnel.Outbox.close()`. Cancels a running expiry handler, whose message then stays stored."""
+        """Commits pending sends and releases the file. Delivery resumes when it is opened again.
+
+        A running `on_expired` handler is canceled, and its message stays stored.
+        """
         self._runner.cancel()
         await completion(start(self._raw.close))
 
@@ -565,7 +689,11 @@ class Outbox:
 
 
 class Metadata:
-    """The eventually consistent store, with awaitable forms of the methods of `ginnel.Metadata`."""
+    """The eventually consistent store, of which every node has a replica.
+
+    The coroutines `wait_synced`, `put`, `delete`, `get`, `keys`, `publish` and `read` have the arguments and results of
+    those of `ginnel.Metadata`. A peer's replica starts empty, so await `wait_synced` first. A canceled write may take effect.
+    """
 
     wait_synced = awaitable(_metadata.Metadata.wait_synced)
     put = awaitable(_metadata.Metadata.put)
@@ -579,9 +707,12 @@ class Metadata:
         self._raw, self._receivers = node.metadata, receivers
 
     def watch(self, prefix: str = "") -> Receiver[Value]:
-        """Reports the current values, and then the latest state of each key that changes."""
+        """Yields a `Value` for each key that starts with `prefix`, and then for each change, including deletions.
+
+        A slow reader gets only the latest state of each key.
+        """
         return EventReceiver(self._receivers, lambda add: self._raw.watch(prefix, add), lambda value: value.key)
 
     def watch_published(self) -> Receiver[Value]:
-        """Reports the published value, and then the latest one after each change."""
+        """Like `watch()`, for the one value that has no key, which `publish` sets."""
         return EventReceiver(self._receivers, self._raw.watch_published, lambda value: value.key)
