@@ -186,7 +186,7 @@ void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Res
   names_.resolve(request.to, respond);
 }
 
-// Nobody resolves the source's name, so a member takes precedence over a record.
+// Nobody resolves the source's name, so a member takes precedence over a DNS record.
 Result<acl::Principal, Error> PolicyApi::find_source(const std::string& text) const {
   const auto member = node_.access().find_principal(text);
   const auto name = member ? std::nullopt : names_.find(text);

@@ -1,4 +1,4 @@
-// The records that a node loads at startup. A field is empty if its record is missing or corrupt.
+// The rows that a node loads at startup. A field is empty if its row is missing or corrupt.
 #pragma once
 #include <map>
 #include <string>
@@ -29,7 +29,7 @@ inline PolicyLoss read_policy_loss(ConstBytes stored) {
   return stored.empty() ? PolicyLoss::kNone : static_cast<PolicyLoss>(stored.front());
 }
 
-// Holds the RecordStatus of "election". The driver clears it when that record is stored again.
+// Holds the RecordStatus of "election". The driver clears it when that row is stored again.
 inline constexpr const char* kElectionStatusRecord = "election-status";
 
 // When the state was restored from a backup, as a record version. See EnrollmentServer.
@@ -42,7 +42,7 @@ inline constexpr const char* kNewFormatsRecord = "new-formats";
 // Where this node last reached its WireGuard clients. 0.3 ignores it.
 inline constexpr const char* kClientEndpointsRecord = "client-endpoints";
 
-// Whether a stored record can be trusted to be the last one that this node wrote.
+// Whether a stored row can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
 
 // Each signed record has a row of its own, "record/KIND/HASH". Storing an empty value deletes it.
@@ -81,9 +81,9 @@ struct PersistentState {
   RecordStatus election_status = RecordStatus::kIntact;
 };
 
-// Removes the non-empty records that fail to parse, and returns their names.
+// Removes the non-empty rows that fail to parse, and returns their names.
 std::vector<std::string> remove_invalid_records(StoredRecords& rows);
-// Whether ignoring this record could give back access that an administrator took away.
+// Whether ignoring this row could give back access that an administrator took away.
 bool withdraws_access(std::string_view name);
 // Adds what survives of the `current` state to a backup that is about to replace it, so that a
 // restore does not undo later revocations, tag changes, rules or recoveries.

@@ -1,5 +1,5 @@
 // All known peers: those that the hubs list for this node's watches, and those with a session. Hubs
-// supply online state and relay indices; peer records come from verified certificates. Peers beyond
+// supply online state and relay indices; PeerRecords come from verified certificates. Peers beyond
 // kPeersMax are rejected.
 #pragma once
 #include <map>
@@ -47,16 +47,16 @@ class Directory {
   Directory(const Directory&) = delete;
   Directory& operator=(const Directory&) = delete;
 
-  // Inserts or replaces a record. Returns false if the directory is full.
+  // Inserts or replaces a PeerRecord. Returns false if the directory is full.
   bool set_record(const PeerRecord& record);
-  // Ignored if the peer has no record.
+  // Ignored if the peer has no PeerRecord.
   void set_hub_entry(const Id& hub, const Id& peer, HubEntry entry);
-  // Records whether the peer offers to relay. Requires that it has a record.
+  // Records whether the peer offers to relay. Requires that it has a PeerRecord.
   void set_relay(const Id& peer, bool is_relay);
   void record_seen(const Id& peer, Instant when);
-  // Keeps the record, so the name and Id still resolve.
+  // Keeps the PeerRecord, so the name and Id still resolve.
   void remove_hub_entry(const Id& hub, const Id& peer);
-  // Removes all of the hub's entries but keeps the peer records.
+  // Removes all of the hub's entries but keeps the PeerRecords.
   void remove_hub(const Id& hub);
   // Removes a peer entirely, e.g. on revocation.
   void remove(const Id& peer);
@@ -74,7 +74,7 @@ class Directory {
   // them. The signature is checked on first use, since most peers are never contacted.
   wire::NetworkInfo network_info(const Peer& peer, const Id& hub) const;
 
-  // Records that a handshake has proved the key in the node's record. A certificate is
+  // Records that a handshake has proved the key in the node's PeerRecord. A certificate is
   // not proof, since a hub can put any key in it.
   void set_key_owner(const crypto::SessionPublic& key, const Id& id);
   std::optional<Id> key_owner(const crypto::SessionPublic& key) const;

@@ -1,9 +1,9 @@
 // The nodes that listen on channels, and whether they still count as listeners.
 //
-// A subscriber is *confirmed* while a hub lists it as online. Otherwise it is *suspect*, and is
-// listed with its last channels until it becomes *absent* after Config::retain. Messages to a
-// suspect are reported if they are lost, whereas an absent node is not addressed at all. Nobody
-// becomes absent while this node is itself cut off from the hubs.
+// A subscriber that no hub lists as online is *suspect*, and is listed with its last channels until
+// it becomes *absent* after Config::retain. Messages to a suspect are reported if they are lost,
+// whereas an absent node is not addressed at all. Nobody becomes absent while this node is itself
+// cut off from the hubs.
 #pragma once
 #include "node/core/component.h"
 #include "node/directory/hub_view.h"

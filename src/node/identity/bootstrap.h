@@ -43,7 +43,7 @@ std::optional<LocalIdentity> certify_with_hub(LocalIdentity& founder,
 // it, so that removing the first admin key cannot void it.
 records::RecordPtr bootstrap_level(const LocalIdentity& founder);
 
-// Returns the `election` record that makes the first hub the only voter. Call it only when creating
+// Returns the `election` row that makes the first hub the only voter. Call it only when creating
 // the network: a second use can produce two Masters.
 ByteVector bootstrap_election(const LocalIdentity& first_hub);
 

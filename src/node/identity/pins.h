@@ -51,8 +51,8 @@ class Pins {
     friend bool operator==(const Entry&, const Entry&) = default;
   };
 
-  // Atomically replaces the node's pins with the record's name and addresses. Returns whether
-  // anything changed. A record that is older than the pinned one changes nothing.
+  // Atomically replaces the node's pins with the PeerRecord's name and addresses. Returns whether
+  // anything changed. A PeerRecord that is older than the pinned one changes nothing.
   Result<bool, PinDrop> claim(const PeerRecord& record);
   // Returns the first conflict that claim() would hit.
   std::optional<PinConflict> find_conflict(const PeerRecord& record) const;

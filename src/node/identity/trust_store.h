@@ -44,7 +44,7 @@ class TrustStore {
   // Applies the current name and tags. Checks nothing.
   PeerRecord describe(const records::Membership& membership) const;
   PeerRecord describe(const records::Certificate& certificate, SharedBytes chain) const;
-  // Returns true if describe() may now yield another record. Does not parse the certificate.
+  // Returns true if describe() may now yield another PeerRecord. Does not parse the certificate.
   bool may_be_outdated(const PeerRecord& record) const;
   // Describes a node that may be offline, from its lease. Ignores the expiry, but not a revocation.
   std::optional<PeerRecord> find_enrolled(const Id& id) const;

@@ -356,7 +356,7 @@ void MessageSender::send_to_self(Instant now, Parcel& parcel) {
                       .headers = parcel.headers});
 }
 
-// Returns null if the parcel must wait. Uses the epoch from the hubs' records to open KCP streams
+// Returns null if the parcel must wait. Uses the epoch from the hubs' entries to open KCP streams
 // before the peer's HELLO, so that the first message goes out in the first packet.
 Channels* MessageSender::channels_for(Session& session, const Parcel& parcel) {
   session.messages.awaits_peer = true;

@@ -302,7 +302,7 @@ RecordPtr Authority::find_predecessor(const RecordSet::Entry& entry) const {
 
 // --- Audience
 
-// A policy also ends the trials before it.
+// A policy also ends the pending policies before it.
 RecordPtr Authority::current_setting(std::size_t kind) const {
   std::vector<RecordPtr> list = all<Policy>();
   if (kind == kind_of<PendingPolicy>()) append_new(list, {current<PendingPolicy>()});

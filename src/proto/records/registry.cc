@@ -104,7 +104,8 @@ bool Registry::is_retired(std::string_view name, const Id& except) const {
   });
 }
 
-// A trial goes on at other nodes after this one has restarted, so its end is judged by the clock.
+// A pending policy stays in effect at other nodes after this one has restarted, so its end is
+// judged by the clock.
 bool Registry::is_reserved(std::string_view name, Wall wall) const {
   const RecordPtr confirmed = authority_.current<Policy>();
   const RecordPtr pending = authority_.current<PendingPolicy>();

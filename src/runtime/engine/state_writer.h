@@ -1,5 +1,5 @@
 // Groups a node's store requests into transactions. While the disk is full or read-only, the newest
-// value of each record waits in memory and is part of the next attempt.
+// value of each row waits in memory and is part of the next attempt.
 //
 // One transaction is in progress at a time, and the requests that arrive meanwhile form the next.
 // The disk therefore always holds a state that the node has had. Has no timers and performs no I/O.

@@ -7,10 +7,10 @@
 
 namespace ginnel::forwarding {
 
-// The header of a pooled buffer. Records follow it, each a ControlItem and then its bytes.
+// The header of a pooled buffer. Items follow it, each a ControlItem and then its bytes.
 struct alignas(ControlItem) ControlQueue::Buffer {
   Buffer* next = nullptr;
-  std::size_t taken = sizeof(Buffer);      // offset up to which take() has returned the records
+  std::size_t taken = sizeof(Buffer);      // offset up to which take() has returned the items
   std::size_t committed = sizeof(Buffer);  // offset up to which it may
   bool is_open = false;                    // the producer is writing beyond `committed`
 
@@ -101,7 +101,7 @@ ControlQueue::Producer::Placement ControlQueue::Producer::classify(const Control
   return {unverified_, kSharedSubqueueBuffersMax};
 }
 
-// Ends the current run, and starts one in a buffer that has space for the record.
+// Ends the current run, and starts one in a buffer that has space for the item.
 bool ControlQueue::Producer::open(const Placement& placement, std::size_t record_bytes) {
   const std::lock_guard lock(queue_.mutex_);
   if (open_buffer_ != nullptr) commit();

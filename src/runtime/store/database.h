@@ -1,4 +1,4 @@
-// A node's state as named, checksummed records in a SQLite database.
+// A node's state as named, checksummed rows in a SQLite database.
 //
 // Each call opens its own connection and runs one transaction, so a Database may be used from any
 // thread or process. Calls block on disk I/O.
@@ -26,7 +26,7 @@ struct Snapshot {
 
 class Database {
  public:
-  // Stored as `PRAGMA user_version`. Increment it when a table or a record's encoding changes.
+  // Stored as `PRAGMA user_version`. Increment it when a table or a row's encoding changes.
   static constexpr int kSchemaVersion = 3;
   // Compatibility with 0.3: it takes a signed record that it cannot read for corruption. A database
   // with the following row therefore has this version, which 0.3 refuses and leaves
@@ -41,7 +41,7 @@ class Database {
   // Reads and verifies everything. A missing file is an empty database. Errors: kVersion (another
   // schema), kFile, kPermission.
   Result<Snapshot, Error> snapshot() const;
-  // Reads and verifies one record. Errors: as above, and kFile if it is corrupt.
+  // Reads and verifies one row. Errors: as above, and kFile if it is corrupt.
   Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
   // Durably writes all of `records` or none, creating the file if necessary. An empty value
   // deletes its row. Errors: as above.

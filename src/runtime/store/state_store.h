@@ -35,9 +35,9 @@ class StateStore {
 
   // Requires !is_discarding().
   Database database() const { return Database(directory_ / kDatabaseFile); }
-  // Reads one record, or nullopt if there is none. Errors: kFile (corrupt) and those of Database.
+  // Reads one row, or nullopt if there is none. Errors: kFile (corrupt) and those of Database.
   Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
-  // Commits one record.
+  // Commits one row.
   Result<void, Error> put(std::string_view name, ConstBytes bytes) const;
 
   // Returns nullopt if the file does not exist. Requires is_state_name(name). Errors: kKeyFileMode
