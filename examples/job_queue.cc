@@ -1,4 +1,12 @@
-// A job queue with discovery, a leader and live configuration. See docs/guides/job-queue.md.
+// A job queue with discovery, a leader and live configuration.
+//
+// The hub writes jobs and settings to the key-value store, where they survive a crash. Each worker
+// serves the channel `jobs`, which is all that it takes to be discovered. The worker that holds the
+// lock `scheduler` also hands out the jobs. If it crashes, its lease expires and another takes
+// over, so a job may run twice. job_queue.py is the same program, and the two can share a network.
+//
+// If each job only has to reach one worker, durable messages are simpler: see "Run jobs" in
+// docs/guides/durable-send.md.
 //
 // usage: job_queue hub ADDR:PORT   print a token, then submit each line of stdin as a job;
 //                                  a line that starts with "=" sets the greeting
@@ -28,6 +36,8 @@ void run_hub(const std::string& address) {
   }
 }
 
+// Deletes the job only once the hub has its result, and only if nobody has resubmitted it. After
+// any failure, the job stays in the store for the next pass.
 void dispatch(Node& node, const ginnel::KvEntry& job, std::uint64_t fence) {
   const auto result = node.request(ginnel::kAnyResponder, "jobs", job.data, 5s).get();
   if (result && node.send_acked({"hub"}, "results", result->data(), 5s).get().empty())
@@ -43,6 +53,8 @@ void wait_for_job(Node& node) {
   has_job.wait(false);
 }
 
+// Lists one page of jobs at a time, so that memory does not grow with the backlog. Each page starts
+// after the previous one, so that failing jobs do not block the others.
 void lead(Node& node) {
   const auto lock = node.lock("scheduler", 1min).get();
   if (!lock) return;
@@ -59,6 +71,8 @@ void lead(Node& node) {
       after.clear();
       continue;
     }
+    // A stalled leader may not know that it has lost the lock. This write fails with kFenced once
+    // a successor has made it with its own, higher token.
     if (!node.kv().put("leader", node.name(), {.fence = lock->fence()}).get()) return;
     after = jobs->entries.back().key;
     std::vector<std::jthread> batch;
@@ -80,7 +94,7 @@ void run_worker(const std::string& name) {
     synced.notify_one();
   };
   const auto config = node.kv().watch("config/greeting", on_entry, {.on_status = on_status});
-  synced.wait(false);
+  synced.wait(false);  // take no job before the current setting is known
   const auto jobs = node.on_request("jobs", [&](const ginnel::Request& job) {
     job.reply(greeting + ", " + job.text() + " (from " + name + ")").value();
   });

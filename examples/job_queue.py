@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The asyncio version of job_queue.cc. See docs/guides/job-queue.md.
+"""The asyncio version of job_queue.cc, whose comments explain the design.
 
 usage: job_queue.py hub ADDR:PORT | job_queue.py worker NAME
 """
