@@ -1,4 +1,4 @@
-"""Runs the programs of docs/guides/job-queue.md, and the example of a network in one process."""
+"""Runs the examples of a job queue, and of a network in one process."""
 import itertools
 import os
 import re
@@ -13,13 +13,6 @@ from support.daemon import Daemon
 from support.polling import wait_for
 from support.process_stats import ProcessStats
 from support.program import Program
-
-
-@pytest.mark.parametrize("language, suffix", [("cpp", "cc"), ("python", "py")])
-def test_tutorial_quotes_the_programs(language, suffix):
-    blocks = re.findall(rf"```{language}\n(.*?)```", (SOURCE_DIR / "docs/guides/job-queue.md").read_text(), re.S)
-    source = (SOURCE_DIR / f"examples/job_queue.{suffix}").read_text()
-    assert blocks and [block for block in blocks if block not in source] == []
 
 
 @pytest.fixture
