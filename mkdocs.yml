@@ -44,12 +44,11 @@ nav:
       - guides/library.md
       - guides/sockets.md
       - guides/go.md
-      - guides/job-queue.md
       - guides/testing.md
       - guides/kv.md
+      - guides/kv-operations.md
       - guides/durable-send.md
       - guides/gossip.md
-      - guides/serf.md
   - Reference:
       - reference/cli.md
       - reference/configuration.md
@@ -57,6 +56,9 @@ nav:
       - C++ API: reference/api/annotated.html
       - C API: reference/api/ginnel__c_8h.html
       - reference/python.md
+      - reference/library.md
+      - reference/stores.md
+      - reference/gossip.md
       - reference/local-api.md
       - reference/policy.md
       - reference/administration.md

@@ -14,11 +14,11 @@ pytestmark = pytest.mark.netns
 REQUIRED_PROGRAMS = {
     "access-rules": ["curl"],
     "bad-link": ["iperf3"],
+    "gossip": ["serf"],
     "monitoring": ["curl"],
     "moving": ["wg", "wireguard-go"],
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
-    "serf": ["serf"],
     "site-behind-a-router": ["curl", "iptables"],
     "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],
@@ -26,7 +26,7 @@ REQUIRED_PROGRAMS = {
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide or tutorial must define a lab and contain runnable blocks.
-NOT_RUNNABLE = {"container", "durable-send", "go", "gossip", "install", "job-queue", "library", "testing"}
+NOT_RUNNABLE = {"container", "durable-send", "go", "install", "library", "testing"}
 PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md"),
                 SOURCE_DIR / "docs/reference/policy.md"])
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))

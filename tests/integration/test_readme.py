@@ -1,4 +1,4 @@
-"""Runs the code blocks of README.md and docs/guides/library.md verbatim on pristine hosts.
+"""Runs the code blocks of README.md and the library's guide and reference verbatim on pristine hosts.
 
 Each host has its own network, PID and mount namespaces, with empty /run, /var/lib and /usr/local directories
 and a private overlay on /etc. A bridge connects the hosts.
@@ -39,6 +39,7 @@ EXEMPT = {
     "./dev demo": "covered by demo_nat and tests/packaging/quick_start.sh",
     "python3 -m venv": "covered by tests/packaging/wheel.sh",
     "$ ginnel --dir alice ping": "an excerpt of the demo's output",
+    "              hub: enrolls carol": "a diagram",
     "node.on_request(": "an excerpt; test_examples.py makes the same calls",
     "include(FetchContent)": "covered by tests/packaging/library.sh",
     '#include "proto/kcp/kcp.h"': "test_install.py builds examples/cores with these headers",
@@ -49,7 +50,7 @@ EXEMPT = {
 def code_blocks(source):
     """Returns (language, lines) for each distinct fenced block."""
     text = ""
-    for page in ("README.md", "docs/guides/library.md"):
+    for page in ("README.md", "docs/guides/library.md", "docs/reference/library.md"):
         with open(os.path.join(source, page), encoding="utf-8") as file:
             text += file.read()
     return [(language, body.rstrip("\n").split("\n"))
