@@ -64,9 +64,9 @@ class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureStat
   // Rules out cancellation, so that the next result is certain to be delivered. Returns false if
   // it is too late.
   bool commit();
-  // For a committed call that can still end early.
-  bool is_cancel_requested() const { return is_cancel_requested_; }
-  // Must precede the return of the Future.
+  // These two must precede the return of the Future. `interrupt` is for a committed call that can
+  // still end early. cancel() runs it on the canceling thread.
+  void set_interrupt(std::function<void()> interrupt) { interrupt_ = std::move(interrupt); }
   void set_thread(ThreadWait wait) { thread_ = std::move(wait); }
   // The first result wins, and later ones are discarded.
   void fail(const Error& error);
@@ -85,7 +85,7 @@ class GINNEL_EXPORT FutureState : public std::enable_shared_from_this<FutureStat
 
   const std::shared_ptr<Executor> executor_;
   std::atomic<Phase> phase_{Phase::kPending};
-  std::atomic<bool> is_cancel_requested_{false};
+  std::function<void()> interrupt_;
   ThreadWait thread_;
   std::promise<void> publication_;  // wakes only the thread that waits for this result
   const std::future<void> published_ = publication_.get_future();

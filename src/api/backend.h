@@ -35,10 +35,10 @@ class Backend {
   const std::shared_ptr<Executor>& executor() const { return executor_; }
   Client& client() { return client_; }
   // Sets the terms of close(). Returns false if it was called before.
-  bool begin_close(std::optional<Nanoseconds> linger = {}, const CancelToken& token = {}) {
+  bool begin_close(std::optional<Nanoseconds> linger = {}, const std::stop_token& stop = {}) {
     if (is_closing_.exchange(true)) return false;
     linger_ = linger.value_or(linger_);
-    close_token_ = token;
+    close_stop_ = stop;
     executor_->stop();
     return true;
   }
@@ -49,7 +49,7 @@ class Backend {
     const std::lock_guard lock(close_mutex_);
     if (failures_) return *failures_;
     failures_.emplace();
-    const Linger linger{*executor_, executor_->deadline_after(linger_), std::move(close_token_)};
+    const Linger linger{*executor_, executor_->deadline_after(linger_), close_stop_};
     std::shared_ptr<Dependent> sockets;
     executor_->call([&] { sockets = sockets_; });
     if (sockets) sockets->drain(linger);
@@ -111,7 +111,7 @@ class Backend {
   Client client_;
   std::atomic<bool> is_closing_{false};
   Nanoseconds linger_;
-  CancelToken close_token_;
+  std::stop_token close_stop_;
   std::recursive_mutex close_mutex_;  // held while closing; a callback may destroy the node
   std::optional<SendQueue::Failures> failures_;  // set once closing has started
   std::mutex dependents_mutex_;

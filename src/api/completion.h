@@ -72,8 +72,15 @@ Future<Result<T, Error>> start_call(const auto* owner, const auto& start) {
                                        });
 }
 
+// Returns a stop token that canceling the call triggers. The call must have an executor.
+inline std::stop_token stop_on_cancel(const CancelToken& token) {
+  std::stop_source source;
+  token->set_interrupt([source]() mutable { source.request_stop(); });
+  return source.get_token();
+}
+
 // Returns the task that completes a call with `work()`, for Executor::spawn(). Canceling the call
-// no longer ends it, so `work` must watch the token.
+// does not end it, so `work` must watch a stop token; see stop_on_cancel().
 template <class T>
 Executor::Task blocking_task(auto work, ResultCallback<T> done, const CancelToken& token) {
   (void)token->commit();

@@ -41,6 +41,13 @@ void Executor::remove_retry(std::uint64_t id) {
   lock.unlock();
 }
 
+bool Executor::wait_or_stop(const std::stop_token& stop, const Condition& condition,
+                            Nanoseconds timeout, Handlers handlers) {
+  // notify() alone would not wake an external loop, which sleeps in its poller.
+  const std::stop_callback wake(stop, [this] { post([this] { notify(); }); });
+  return wait_until([&] { return stop.stop_requested() || condition(); }, timeout, handlers);
+}
+
 void Executor::notify() {
   if (should_post_retries_ && should_post_retries_.exchange(false)) post([this] { run_retries(); });
   wake_waiters();

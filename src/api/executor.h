@@ -9,6 +9,7 @@
 #include <atomic>
 #include <memory>
 #include <optional>
+#include <stop_token>
 
 #include "api/handler_queue.h"
 #include "base/instant.h"
@@ -39,7 +40,6 @@ std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
 
 // Lets a call react to Future::cancel(). Null if the call has no future.
 using CancelToken = std::shared_ptr<FutureState>;
-inline bool is_canceled(const CancelToken& token) { return token && token->is_cancel_requested(); }
 
 // Runs application code. Returns false, after telling `warn`, if it throws an exception.
 bool invoke_handler(const auto& code, const auto& warn) {
@@ -126,6 +126,9 @@ class Executor : public std::enable_shared_from_this<Executor> {
   void retry(Nanoseconds timeout, const CancelToken& token, std::function<bool(bool)> attempt);
   // Evaluates `condition` on the calling thread. Returns false on timeout or after shutdown().
   virtual bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) = 0;
+  // Like wait_until(), but also returns true as soon as any thread requests `stop`.
+  bool wait_or_stop(const std::stop_token& stop, const Condition& condition, Nanoseconds timeout,
+                    Handlers handlers);
   // Makes retry() and wait_until() check again.
   void notify();
   // Drives an external loop, or else sleeps until `ready`, for at most `max_wait`. Fails if
@@ -173,12 +176,12 @@ class Executor : public std::enable_shared_from_this<Executor> {
 struct Linger {
   Executor& executor;
   Instant deadline;
-  CancelToken token;
+  std::stop_token stop;
 
-  Nanoseconds remaining() const { return is_canceled(token) ? 0ns : deadline - executor.now(); }
+  Nanoseconds remaining() const { return stop.stop_requested() ? 0ns : deadline - executor.now(); }
   void wait(const Executor::Condition& condition, Nanoseconds timeout,
             Executor::Handlers handlers = Executor::Handlers::kRun) const {
-    executor.wait_until([&] { return is_canceled(token) || condition(); }, timeout, handlers);
+    executor.wait_or_stop(stop, condition, timeout, handlers);
   }
 };
 

@@ -27,8 +27,9 @@ bool FutureState::wait_for(Nanoseconds timeout) {
 }
 
 void FutureState::cancel() {
-  is_cancel_requested_ = true;
-  if (!is_forked()) abort(canceled_error());
+  if (is_forked()) return;
+  if (interrupt_) interrupt_();
+  abort(canceled_error());
 }
 
 void FutureState::abort(const Error& reason) {

@@ -147,7 +147,8 @@ Future<Result<CloseReport, Error>> Node::close(const CloseOptions& options) {
       return done(Fail(Error{Errc::kUsage, "close() cannot wait for the handler that calls it",
                              "call stop(), and close the node when run() returns"}));
     }
-    if (backend->executor()->is_forked() || !backend->begin_close(options.linger, token))
+    const std::stop_token stop = api::stop_on_cancel(token);
+    if (backend->executor()->is_forked() || !backend->begin_close(options.linger, stop))
       return done(Fail(api::node_closed_error()));
     token->set_thread(backend->executor()->spawn(api::blocking_task(run, done, token)));
   });

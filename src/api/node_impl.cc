@@ -67,10 +67,10 @@ void NodeImpl::administer(const AdminRequest& request, AdminDone done, const Can
   });
 }
 
-void NodeImpl::wait_for_rules(Nanoseconds timeout, const CancelToken& token) {
+void NodeImpl::wait_for_rules(Nanoseconds timeout, const std::stop_token& stop) {
   // An external loop's handlers must not run on this thread.
-  executor()->wait_until([&] { return is_canceled(token) || holds(broker::has_access_rules); },
-                         timeout, Executor::Handlers::kHold);
+  executor()->wait_or_stop(
+      stop, [&] { return holds(broker::has_access_rules); }, timeout, Executor::Handlers::kHold);
 }
 
 Result<void, Error> NodeImpl::with_store(const AgentWork& work) {

@@ -24,7 +24,7 @@ class NodeImpl final : public Backend, private LocalMetadata {
 
   void administer(const AdminRequest& request, AdminDone done, const CancelToken& token) override;
   // Waits while a new node denies all traffic, because it has not yet received the access rules.
-  void wait_for_rules(Nanoseconds timeout, const CancelToken& token);
+  void wait_for_rules(Nanoseconds timeout, const std::stop_token& stop);
 
   MetadataBackend& metadata() override { return *this; }
 

@@ -135,7 +135,6 @@ class TcpFallbackDialer {
 
 // Delay before printing a "still waiting" message.
 constexpr Nanoseconds kProgressDelay = 2s;
-constexpr Nanoseconds kCancelPollInterval = 50ms;
 
 std::string waiting_message(const node::Joiner& joiner, const std::string& hubs,
                             Nanoseconds timeout) {
@@ -211,8 +210,8 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
   };
   report_progress("contacting the hub at " + resolved.text);
   std::optional<Instant> progress_at = start + kProgressDelay;
-  const auto is_canceled = [&] { return request.is_canceled && request.is_canceled(); };
-  while (!joiner.outcome() && io::now() - start < timeout && !is_canceled()) {
+  const std::stop_callback wake(request.stop, [&] { (*loop)->wake(); });
+  while (!joiner.outcome() && io::now() - start < timeout && !request.stop.stop_requested()) {
     const Instant now = io::now();
     if (progress_at && *progress_at <= now) {
       report_progress(waiting_message(joiner, resolved.text, request.timeout));
@@ -225,14 +224,15 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
     const Instant timeout_at = start + timeout;
     const Instant end =
         std::min({next.value_or(timeout_at), progress_at.value_or(timeout_at), timeout_at});
-    (*loop)->run_once(std::clamp<Nanoseconds>(end - now, 0ns, kCancelPollInterval));
+    (*loop)->run_once(std::max(end - now, 0ns));
   }
   (*loop)->unwatch(socket.fd());
   if (joiner.outcome() && *joiner.outcome()) {
     return make_redeem_result(**joiner.outcome(), request.token);
   }
   if (joiner.outcome()) return Fail(rejection_error(joiner.outcome()->error()));
-  if (is_canceled()) return Fail(Error{Errc::kCancelled, "join: the call was canceled", ""});
+  if (request.stop.stop_requested())
+    return Fail(Error{Errc::kCancelled, "join: the call was canceled", ""});
   if (joiner.last_rejection()) return Fail(rejection_error(*joiner.last_rejection()));
   Error unreachable{Errc::kHubUnreachable, "join: no hub responded at " + resolved.text,
                     "check that the hub is running and reachable over UDP or TCP"};

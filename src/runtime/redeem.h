@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -28,7 +29,7 @@ struct RedeemRequest {
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
   std::optional<tcp_transport::DialPlanner> tcp{};        // if unset, only UDP is tried
   config::Config::Uplinks uplinks{};
-  std::function<bool()> is_canceled{};  // polled while no hub has responded
+  std::stop_token stop{};  // ends the wait for a hub with kCancelled
 };
 
 struct RedeemResult {

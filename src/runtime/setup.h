@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -61,8 +62,8 @@ struct JoinOptions {
   bool new_identity = false;   // replace a duplicated or revoked identity
   bool running = false;        // this node's daemon is running
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
-  bool only_if_needed = false;          // contact no hub while the certificate is valid
-  std::function<bool()> is_canceled{};  // see RedeemRequest
+  bool only_if_needed = false;  // contact no hub while the certificate is valid
+  std::stop_token stop{};       // see RedeemRequest
 };
 // Redeems the token and writes the state directory. New keys are persisted before contacting a hub,
 // and retained if none responds, since the token may already be bound to them. Other errors roll

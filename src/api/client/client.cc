@@ -162,7 +162,7 @@ void Client::fetch(broker::Call call, ResultCallback<ByteVector> done, const Can
   start(std::move(call), std::move(unwrap), token);
 }
 
-Result<ByteVector, Error> Client::query(broker::Call call, const CancelToken& token) {
+Result<ByteVector, Error> Client::query(broker::Call call, const std::stop_token& stop) {
   struct Slot {
     Result<ByteVector, Error> result = Fail(node_closed_error());
     std::atomic<bool> is_ready = false;
@@ -175,11 +175,11 @@ Result<ByteVector, Error> Client::query(broker::Call call, const CancelToken& to
     executor_->notify();
   });
   out_->transmit_now();
-  const auto has_ended = [&] {
-    if (is_canceled(token)) is_daemon_silent_ = true;
-    return slot->is_ready || is_daemon_silent_;
-  };
-  const bool is_open = executor_->wait_until(has_ended, kWaitMax, Executor::Handlers::kHold);
+  const auto has_ended = [&] { return slot->is_ready || is_daemon_silent_; };
+  const bool is_open =
+      executor_->wait_or_stop(stop, has_ended, kWaitMax, Executor::Handlers::kHold);
+  // A canceled attach closes the client next, which must not wait for the daemon either.
+  if (stop.stop_requested()) is_daemon_silent_ = true;
   if (slot->is_ready) return std::move(slot->result);
   return Fail(is_open ? executor_->explain(daemon_timeout_error()) : node_closed_error());
 }

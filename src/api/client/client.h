@@ -45,7 +45,7 @@ class Client {
   void fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token = {});
   // Blocks without running handlers, so it is only for calls that the Broker answers immediately.
   // Once one has gone unanswered, later ones do not wait until the daemon has sent something.
-  Result<ByteVector, Error> query(broker::Call call, const CancelToken& token = {});
+  Result<ByteVector, Error> query(broker::Call call, const std::stop_token& stop = {});
   void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
             const CancelToken& token = {});
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,

@@ -9,7 +9,7 @@ namespace ginnel::api {
 
 Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
     const std::filesystem::path& socket, Loop loop, Nanoseconds linger, Hints hints,
-    const CancelToken& token) {
+    const std::stop_token& stop) {
   // A caller that waits for the daemon should not start threads for each attempt.
   if (const auto probe = local_api::connect_to_daemon(socket, io::ConnectMode::kNonBlocking);
       !probe)
@@ -18,7 +18,7 @@ Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
   if (!events) return Fail(events.error());
   std::unique_ptr<DaemonClient> out(
       new DaemonClient(socket, *std::move(events), loop, linger, hints));
-  const auto answer = out->client().query(status_call({broker::StatusRequest::Kind::kSelf}), token);
+  const auto answer = out->client().query(status_call({broker::StatusRequest::Kind::kSelf}), stop);
   auto self = answer ? broker::parse_call_data<PeerIdentity>(*answer) : Fail(answer.error());
   if (!self) return Fail(self.error());
   out->set_self(*std::move(self));

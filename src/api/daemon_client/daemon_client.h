@@ -22,7 +22,7 @@ class DaemonClient final : public api::Backend, private MetadataBackend {
                                                              Loop loop = Loop::kManaged,
                                                              Nanoseconds linger = kDefaultLinger,
                                                              Hints hints = Hints::kCommands,
-                                                             const CancelToken& token = {});
+                                                             const std::stop_token& stop = {});
   ~DaemonClient() override { close(); }
 
   // Returns a descriptor that keeps the current connection open, or none if the daemon is gone. It

@@ -341,11 +341,18 @@ FutureState::ThreadWait spawn_thread(Executor::Task task) {
 }
 
 Future<Result<Node, Error>> start_node(
-    const std::function<Result<Node, Error>(const CancelToken&)>& start) {
+    const std::function<Result<Node, Error>(const std::stop_token&)>& start) {
   return make_future<Result<Node, Error>>(
       nullptr, failure<Node>, [&](ResultCallback<Node> done, const CancelToken& token) {
+        // Without an executor, the future cannot tell that it is in a forked child, where the
+        // callbacks of the stop token would use the parent's descriptors.
+        std::stop_source source;
+        token->set_interrupt([source, guard = std::make_shared<io::ForkGuard>([] {})]() mutable {
+          if (!guard->is_forked()) source.request_stop();
+        });
         // There is no handler thread yet, so the task also runs the callback of then().
-        const auto task = blocking_task(std::bind_front(start, token), std::move(done), token);
+        const auto task =
+            blocking_task(std::bind_front(start, source.get_token()), std::move(done), token);
         token->set_thread(spawn_thread([task] { invoke_handler(task, warn_on_stderr); }));
       });
 }

@@ -19,8 +19,9 @@ std::shared_ptr<Executor> make_single_threaded_executor(io::EventLoop& events,
 // See Executor::spawn().
 FutureState::ThreadWait spawn_thread(Executor::Task task);
 
-// Runs `start(token)`, which returns a Node, on a thread of its own.
+// Runs `start(stop)`, which returns a Node, on a thread of its own. Canceling the future triggers
+// `stop`.
 Future<Result<Node, Error>> start_node(
-    const std::function<Result<Node, Error>(const CancelToken&)>& start);
+    const std::function<Result<Node, Error>(const std::stop_token&)>& start);
 
 }  // namespace ginnel::api

@@ -23,7 +23,6 @@ namespace {
 // Caps the join timeout so that converting it to nanoseconds cannot overflow.
 constexpr std::chrono::seconds kJoinTimeoutMax = std::chrono::hours(24 * 365);
 
-using api::CancelToken;
 using api::EmbeddedDriver;
 using runtime::StartupState;
 
@@ -128,7 +127,7 @@ Result<void, Error> check_options(const Options& options, const StartupState& st
 }
 
 Result<StartupState, Error> create_network(const Options& options, const store::StatePaths& paths,
-                                           const NewAddresses& addresses, const CancelToken&) {
+                                           const NewAddresses& addresses, const std::stop_token&) {
   if (!options.network.empty() && !config::is_node_name(options.network)) {
     return Fail(Error{Errc::kUsage, "Options.network: " + options.network + " is not a valid name",
                       "use 1 to 63 characters from a-z, 0-9 and -"});
@@ -145,7 +144,7 @@ Result<StartupState, Error> create_network(const Options& options, const store::
 
 Result<runtime::StartupState, Error> enroll(const Options& options, const store::StatePaths& paths,
                                             const NewAddresses& addresses,
-                                            const CancelToken& token) {
+                                            const std::stop_token& stop) {
   if (options.token.empty()) {
     return Fail(
         Error{Errc::kNotJoined,
@@ -164,7 +163,7 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
                                   .hub = options.hub,
                                   .listen = addresses.listen,
                                   .public_address = addresses.public_address,
-                                  .is_canceled = [&] { return api::is_canceled(token); }};
+                                  .stop = stop};
   if (runtime::is_ephemeral_token(options.token)) {
     return options.control_socket
                ? runtime::join_ephemeral_with_socket(join, non_ginnel_environment)
@@ -177,8 +176,8 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
 
 Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
                            std::optional<Endpoint> listen, const Options& options,
-                           const CancelToken& token) {
-  if (api::is_canceled(token)) return Fail(api::canceled_error());
+                           const std::stop_token& stop) {
+  if (stop.stop_requested()) return Fail(api::canceled_error());
   if (auto checked = check_options(options, state); !checked) return Fail(checked.error());
   config::Config& settings = state.config.loaded.config;
   if (listen && listen->port == 0 && settings.hub && settings.node.listen)
@@ -195,15 +194,15 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   if (options.log) (*driver)->open_log(options.log);
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
   if (!is_ephemeral) backend->set_directory(paths.state.parent_path().string());
-  backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax), token);
-  if (!api::is_canceled(token)) return Node(std::move(backend));
+  backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax), stop);
+  if (!stop.stop_requested()) return Node(std::move(backend));
   backend->begin_close(0ns);
   return Fail(api::canceled_error());
 }
 
 // `set_up` creates a missing identity, and may be null.
 Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) set_up,
-                                    const CancelToken& token) {
+                                    const std::stop_token& stop) {
   if (auto checked = check_name(options); !checked) return Fail(checked.error());
   const auto listen = parse_listen(options);
   if (!listen) return Fail(listen.error());
@@ -217,13 +216,13 @@ Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) se
   const store::StatePaths& paths = *resolved;
   auto existing =
       has_no_directory ? Fail(runtime::not_joined_error(paths)) : prepare(options, paths);
-  if (existing) return launch(*std::move(existing), paths, *listen, options, token);
+  if (existing) return launch(*std::move(existing), paths, *listen, options, stop);
   if (!set_up || existing.error().code != Errc::kNotJoined) return Fail(existing.error());
   const auto addresses = choose_addresses(options, *listen);
   if (!addresses) return Fail(addresses.error());
-  auto created = set_up(options, paths, *addresses, token);
+  auto created = set_up(options, paths, *addresses, stop);
   if (!created) return Fail(created.error());
-  return launch(*std::move(created), paths, *listen, options, token);
+  return launch(*std::move(created), paths, *listen, options, stop);
 }
 
 Future<Result<Node, Error>> start(const Options& options, decltype(&enroll) set_up) {

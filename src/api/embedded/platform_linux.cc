@@ -1,4 +1,5 @@
-#include <thread>
+#include <condition_variable>
+#include <mutex>
 
 #include "api/daemon_client/daemon_client.h"
 #include "api/embedded/loop_executor.h"
@@ -9,6 +10,18 @@
 #include "runtime/status/status_socket.h"
 
 namespace ginnel {
+namespace {
+
+// The kernel reports nothing when a Unix socket starts to listen, so attach() has to try again.
+constexpr Nanoseconds kAttachRetryInterval = 50ms;
+
+void sleep_unless_stopped(Nanoseconds duration, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, duration, [] { return false; });
+}
+
+}  // namespace
 
 Result<std::filesystem::path, Error> api::default_parent_directory() {
   return store::resolve_state_paths({.get_environment = io::environment}).state.parent_path();
@@ -28,15 +41,15 @@ Future<Result<Node, Error>> Node::attach(const AttachOptions& options) {
   if (const char* env_dir = io::environment("GINNEL_DIR"); directory.empty() && env_dir)
     directory = env_dir;
   const Instant deadline = io::now() + std::clamp(options.timeout, 0ns, api::kWaitMax);
-  return api::start_node([=](const api::CancelToken& token) -> Result<Node, Error> {
-    for (;; std::this_thread::sleep_for(api::kConditionPollInterval)) {
+  return api::start_node([=](const std::stop_token& stop) -> Result<Node, Error> {
+    for (;; sleep_unless_stopped(kAttachRetryInterval, stop)) {
       // The default depends on which sockets exist.
       const auto socket = store::daemon_socket(
           {.dir = directory, .root = io::is_root(), .get_environment = io::environment});
       auto node = api::DaemonClient::attach(socket, options.loop, options.linger,
-                                            api::DaemonClient::Hints::kLibrary, token);
+                                            api::DaemonClient::Hints::kLibrary, stop);
       if (node) return Node(*std::move(node));
-      if (api::is_canceled(token)) return Fail(api::canceled_error());
+      if (stop.stop_requested()) return Fail(api::canceled_error());
       if (node.error().code != Errc::kNotRunning || io::now() >= deadline)
         return Fail(node.error());
     }

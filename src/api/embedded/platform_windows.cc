@@ -20,7 +20,7 @@ Result<runtime::Engine::EventHandler, Error> api::serve_status(runtime::Engine&,
 }
 
 Future<Result<Node, Error>> Node::attach(const AttachOptions&) {
-  return api::start_node([](const api::CancelToken&) -> Result<Node, Error> {
+  return api::start_node([](const std::stop_token&) -> Result<Node, Error> {
     return Fail(Error{Errc::kNotRunning, "attach is not supported on Windows, which has no daemon",
                       "run an embedded node with join() or open()"});
   });

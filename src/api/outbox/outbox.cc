@@ -37,7 +37,7 @@ Result<std::vector<DeadLetter>, Error> list_dead_letters(outbox::Storage& storag
 }
 
 Result<Outbox, Error> open_outbox_of(api::Backend& backend, const OutboxOptions& options,
-                                     const api::CancelToken& token) {
+                                     const std::stop_token& stop) {
   if (options.path.empty() && backend.directory().empty()) {
     return Fail(Error{Errc::kUsage, "an attached or ephemeral node has no default outbox",
                       "pass the path of a file"});
@@ -51,7 +51,7 @@ Result<Outbox, Error> open_outbox_of(api::Backend& backend, const OutboxOptions&
   if (!path) return Fail(path.error());
   auto storage = outbox::SqliteStorage::open(*path);
   if (!storage) return Fail(storage.error());
-  if (api::is_canceled(token)) return Fail(api::canceled_error());
+  if (stop.stop_requested()) return Fail(api::canceled_error());
   const auto worker = std::make_shared<api::OutboxWorker>(backend, options);
   worker->start(*std::move(storage), Rng(*key));
   Outbox out(worker);
@@ -64,8 +64,8 @@ Result<Outbox, Error> open_outbox_of(api::Backend& backend, const OutboxOptions&
 Future<Result<Outbox, Error>> Node::open_outbox(const OutboxOptions& options) {
   return api::start_call<Outbox>(impl_.get(), [&](const auto& done, const auto& token) {
     if (impl_->executor()->is_muted()) return done(Fail(api::node_closed_error()));
-    const auto open = [backend = impl_, options, token] {
-      return open_outbox_of(*backend, options, token);
+    const auto open = [backend = impl_, options, stop = api::stop_on_cancel(token)] {
+      return open_outbox_of(*backend, options, stop);
     };
     token->set_thread(impl_->executor()->spawn(api::blocking_task(open, done, token)));
   });

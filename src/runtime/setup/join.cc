@@ -126,7 +126,7 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
       options.timeout, options.on_progress};
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, io::environment);
   request.uplinks = config.uplinks;
-  request.is_canceled = options.is_canceled;
+  request.stop = options.stop;
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
   enrollment.chain = std::move(redeemed->chain);
