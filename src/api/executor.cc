@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/library_hints.h"
+#include "base/timers.h"
 
 namespace ginnel::api {
 
@@ -21,12 +22,44 @@ Error Executor::explain(Error error) const {
   return error;
 }
 
+Executor::Timer::Timer(std::shared_ptr<Executor> executor, Instant deadline, Task task)
+    : executor_(std::move(executor)) {
+  if (executor_->is_forked()) return;
+  std::unique_lock lock(executor_->retries_mutex_);
+  if (executor_->is_finished_) return;
+  key_ = {deadline, ++executor_->last_id_};
+  executor_->timers_.emplace(key_, std::move(task));
+  const bool is_first = executor_->timers_.begin()->first == key_;
+  lock.unlock();
+  // Only the I/O thread can set the alarm. The alarm of an earlier timer leads to this one, even if
+  // that timer is removed.
+  if (is_first) executor_->post([owner = executor_.get()] { owner->run_retries(); });
+}
+
+Executor::Timer::~Timer() {
+  if (executor_->is_forked()) return;
+  std::unique_lock lock(executor_->retries_mutex_);
+  const auto removed = executor_->timers_.extract(key_);
+  lock.unlock();
+}
+
+std::optional<Instant> Executor::run_due_timers(Instant time) {
+  for (;;) {
+    std::unique_lock lock(retries_mutex_);
+    if (timers_.empty()) return std::nullopt;
+    if (const Instant next = timers_.begin()->first.first; time < next) return next;
+    const auto due = timers_.extract(timers_.begin());
+    lock.unlock();
+    due.mapped()();
+  }
+}
+
 void Executor::retry(Nanoseconds timeout, const CancelToken& token,
                      std::function<bool(bool)> attempt) {
   if (is_forked() || attempt(timeout <= 0ns)) return;
   const auto entry = std::make_shared<Retry>(Retry{deadline_after(timeout), std::move(attempt)});
   std::unique_lock lock(retries_mutex_);
-  const std::uint64_t id = ++last_retry_;
+  const std::uint64_t id = ++last_id_;
   if (is_finished_ || (token && !token->on_cancel([this, id] { remove_retry(id); }))) return;
   retries_.emplace(id, entry);
   lock.unlock();
@@ -59,12 +92,12 @@ void Executor::run_retries() {
   should_post_retries_ = !retries.empty();
   lock.unlock();
   const Instant time = now();
-  std::optional<Instant> next;
+  std::optional<Instant> next = run_due_timers(time);
   for (const auto& [id, entry] : retries) {
     if (entry->attempt(entry->deadline <= time)) {
       remove_retry(id);
     } else {
-      next = std::min(next.value_or(time + kConditionPollInterval), entry->deadline);
+      next = earlier(next, std::min(time + kConditionPollInterval, entry->deadline));
     }
   }
   if (next) set_alarm(*next);
@@ -86,6 +119,7 @@ void Executor::finish_handlers() {
   std::unique_lock lock(retries_mutex_);
   is_finished_ = true;
   auto retries = std::exchange(retries_, {});
+  const auto timers = std::exchange(timers_, {});
   lock.unlock();
   retries.clear();  // fails their futures
   while (const Task task = queue_.pop(HandlerQueue::State::kClosed)) invoke(task);

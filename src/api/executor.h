@@ -63,6 +63,20 @@ class Executor : public std::enable_shared_from_this<Executor> {
   // Whether an external loop runs handlers during a wait.
   enum class Handlers : std::uint8_t { kRun, kHold };
 
+  // Runs a task on the I/O thread at a deadline, unless this object is destroyed or the executor
+  // shuts down first. The destructor does not wait for a task that is about to run.
+  class Timer {
+   public:
+    Timer(std::shared_ptr<Executor> executor, Instant deadline, Task task);
+    ~Timer();
+    Timer(const Timer&) = delete;
+    Timer& operator=(const Timer&) = delete;
+
+   private:
+    const std::shared_ptr<Executor> executor_;
+    std::pair<Instant, std::uint64_t> key_;
+  };
+
   virtual ~Executor() = default;
 
   virtual void start() {}
@@ -150,8 +164,9 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual void wake_waiters() {}
   // Calls run_retries() on the I/O thread at `time`, instead of at an earlier call's time.
   virtual void set_alarm(Instant time) = 0;
+  // Runs the timers that are due and all retries, and sets the alarm.
   void run_retries();
-  // Drops the retries, runs the remaining tasks and closes the queue.
+  // Drops the timers and retries, runs the remaining tasks and closes the queue.
   void finish_handlers();
 
  private:
@@ -160,10 +175,13 @@ class Executor : public std::enable_shared_from_this<Executor> {
     std::function<bool(bool)> attempt;
   };
   void remove_retry(std::uint64_t id);
+  // Returns the deadline of the next timer.
+  std::optional<Instant> run_due_timers(Instant time);
 
-  std::mutex retries_mutex_;                                 // guards the next three members
+  std::mutex retries_mutex_;                                 // guards the next four members
   std::map<std::uint64_t, std::shared_ptr<Retry>> retries_;  // at most one per pending Future
-  std::uint64_t last_retry_ = 0;
+  std::map<std::pair<Instant, std::uint64_t>, Task> timers_;
+  std::uint64_t last_id_ = 0;
   bool is_finished_ = false;
   std::atomic<bool> should_post_retries_{false};  // there are some, and no run is posted
   std::string (*wording_)(const Error&) = nullptr;

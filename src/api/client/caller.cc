@@ -31,9 +31,13 @@ Subscription RemoteCaller::on_cancel(std::function<void()> handler) {
   const bool is_late = is_withdrawn();
   std::erase_if(listeners_, [](const auto& weak) { return weak.expired(); });
   if (!is_late) listeners_.push_back(listener);
+  if (!is_late && !timer_) {
+    timer_.emplace(executor_, deadline_, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->cancel();
+    });
+  }
   lock.unlock();
   if (is_late) listener->post(1);
-  if (const auto table = table_.lock(); table && !is_late) table->watch_deadline(delivery_);
   return Subscription([listener] { listener->close(); });
 }
 
@@ -55,7 +59,7 @@ void RemoteCaller::finish() {
 }
 
 std::shared_ptr<RemoteCaller> CallerTable::add(std::uint64_t delivery, Instant deadline) {
-  auto caller = std::make_shared<RemoteCaller>(executor_, weak_from_this(), delivery, deadline);
+  auto caller = std::make_shared<RemoteCaller>(executor_, deadline);
   const std::lock_guard lock(mutex_);
   callers_.insert_or_assign(callers_.end(), delivery, caller);
   return caller;
@@ -67,7 +71,6 @@ void CallerTable::remove(std::uint64_t delivery, const RemoteCaller& caller) {
   const std::lock_guard lock(mutex_);
   const auto it = callers_.find(delivery);
   if (it == callers_.end() || it->second.get() != &caller) return;
-  deadlines_.erase({caller.deadline(), delivery});
   callers_.erase(it);
 }
 
@@ -75,7 +78,6 @@ void CallerTable::cancel(std::uint64_t delivery) {
   std::unique_lock lock(mutex_);
   const auto entry = callers_.extract(delivery);
   if (entry.empty()) return;
-  deadlines_.erase({entry.mapped()->deadline(), delivery});
   lock.unlock();
   entry.mapped()->cancel();
 }
@@ -83,34 +85,8 @@ void CallerTable::cancel(std::uint64_t delivery) {
 void CallerTable::cancel_all() {
   std::unique_lock lock(mutex_);
   const auto callers = std::exchange(callers_, {});
-  deadlines_.clear();
   lock.unlock();
   for (const auto& [delivery, caller] : callers) caller->cancel();
-}
-
-// The executor visits all of its retries whenever one is added, so the requests share one.
-void CallerTable::watch_deadline(std::uint64_t delivery) {
-  std::unique_lock lock(mutex_);
-  const auto it = callers_.find(delivery);
-  if (it == callers_.end()) return;
-  deadlines_.emplace(it->second->deadline(), delivery);
-  if (std::exchange(is_polling_, true)) return;
-  lock.unlock();
-  executor_->retry(kWaitMax, nullptr,
-                   std::bind_front(&CallerTable::cancel_expired, shared_from_this()));
-}
-
-// Returns true if the polling ends.
-bool CallerTable::cancel_expired(bool is_last) {
-  std::unique_lock lock(mutex_);
-  while (!deadlines_.empty() && deadlines_.begin()->first <= executor_->now()) {
-    const std::uint64_t delivery = deadlines_.extract(deadlines_.begin()).value().second;
-    lock.unlock();
-    cancel(delivery);
-    lock.lock();
-  }
-  is_polling_ = !is_last && !deadlines_.empty();
-  return !is_polling_;
 }
 
 }  // namespace ginnel::api
