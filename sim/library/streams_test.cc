@@ -382,6 +382,24 @@ class SimulatedConnection : public ::testing::Test {
   Subscription watch_;
 };
 
+TEST_F(SimulatedConnection, EachWaitEndsAtItsDeadlineOrWhenTheHubIsBack) {
+  set_loss(1);
+  auto patient = net_["a"].wait_online(1h);
+  auto canceled = net_["a"].wait_online(1h);
+  auto brief = net_["a"].wait_online(2s);
+  net_.run_for(1s);
+  canceled.cancel();
+  EXPECT_EQ(canceled.get().error().code, Errc::kCancelled);
+  EXPECT_FALSE(brief.is_ready());
+  net_.run_for(1100ms);
+  ASSERT_TRUE(brief.is_ready());
+  EXPECT_EQ(brief.get().error().code, net_["a"].wait_online(0s).get().error().code);
+  EXPECT_FALSE(patient.is_ready());
+  set_loss(0);
+  ASSERT_TRUE(patient.is_ready());
+  EXPECT_TRUE(patient.get());
+}
+
 TEST_F(SimulatedConnection, ReportsTheCurrentStateAndEachChange) {
   set_loss(1);
   set_loss(0);

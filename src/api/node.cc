@@ -347,10 +347,15 @@ Metadata Node::metadata() { return Metadata(impl_ ? &impl_->metadata() : nullptr
 
 Future<Result<void, Error>> Node::wait_online(std::chrono::nanoseconds timeout) {
   return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
-    poll_broker(
-        *impl_, {.kind = CallKind::kOnline}, timeout,
-        [](Errc code) { return code != Errc::kClosed; },
-        api::discarding_value<ByteVector>(std::move(done)), token);
+    api::Client* const client = &impl_->client();
+    const Instant deadline = impl_->executor()->deadline_after(timeout);
+    const auto attempt = [client, deadline, token](api::ResultCallback<void> answered) {
+      client->await_online(deadline, std::move(answered), token);
+    };
+    // An attempt fails early while the daemon is down, and it may be back before the deadline.
+    api::repeat<void>(
+        impl_->executor(), deadline, [](Errc code) { return code != Errc::kClosed; }, attempt, done,
+        token);
   });
 }
 

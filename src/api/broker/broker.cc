@@ -16,6 +16,8 @@ constexpr std::size_t kEndpointRepliesMax = 4096;
 constexpr std::size_t kQueryDataBytesMax = std::size_t{16} << 10;
 // Likewise for a change of tags, which may overflow into the metadata store.
 constexpr std::size_t kStatusRequestBytesMax = std::size_t{2} << 20;
+// Per client. Further calls fail at once, and the client repeats them.
+constexpr std::size_t kOnlineWaitsMax = 1024;
 
 Error node_full_error() {
   return {Errc::kLimit, "the programs on this node have queued 256 MiB of messages",
@@ -157,6 +159,25 @@ bool Broker::admit(Session& session, const Call& call) {
   return true;
 }
 
+// A call with a timeout is held until the node is online. The Broker has no timers, so the client
+// sends Cancel at its deadline, and then gets the current reason.
+void Broker::await_online(Session& session, const Call& call) {
+  const auto reason = offline_reason(core_);
+  if (reason && call.timeout > 0ns && session.online_waits.size() < kOnlineWaitsMax) {
+    session.online_waits.insert(call.call);
+  } else {
+    session.sink(Completed{call.call, reason});
+  }
+}
+
+void Broker::end_online_waits() {
+  for (auto& [id, session] : sessions_) {
+    if (session.online_waits.empty() || offline_reason(core_)) continue;
+    for (const std::uint64_t call : std::exchange(session.online_waits, {}))
+      session.sink(Completed{call});
+  }
+}
+
 bool Broker::start_kv_call(Instant now, Session& session, const Call& call) {
   auto operation = kv::parse_operation(*call.data);
   if (!operation || kv::is_administrative(*operation)) return false;
@@ -241,7 +262,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
   if (node::is_private_channel(call.channel)) return false;
   switch (call.kind) {
     case Kind::kSync: session.sink(Completed{call.call}); break;
-    case Kind::kOnline: session.sink(Completed{call.call, offline_reason(core_)}); break;
+    case Kind::kOnline: await_online(session, call); break;
     case Kind::kAcked:
     case Kind::kRequest:
     case Kind::kWaitingRequest: start_call(now, session, call); break;
@@ -327,6 +348,8 @@ bool Broker::apply(Instant now, Session& session, const Settle& settle) {
 }
 
 bool Broker::apply(Instant now, Session& session, const Cancel& cancel) {
+  if (session.online_waits.erase(cancel.call) > 0)
+    session.sink(Completed{cancel.call, offline_reason(core_)});
   streams_.cancel_open(session.id, cancel.call);
   if (const auto call = session.calls.extract(cancel.call)) {
     unsettled_bytes_ -= calls_.extract(call.mapped()).mapped().cost;
@@ -374,6 +397,10 @@ void Broker::serve_endpoints(Instant now, const Id& peer) {
 
 void Broker::handle(Instant now, const node::Event& event) {
   lookups_.handle(now, event);
+  // A node is online once it has a hub and the access rules, which can arrive in either order.
+  if (std::holds_alternative<node::HubChanged>(event) ||
+      std::holds_alternative<node::PolicyChanged>(event))
+    end_online_waits();
   const auto* ready = std::get_if<node::RequestReady>(&event);
   if (ready && ready->channel == node::kEndpointsChannel) return serve_endpoints(now, ready->from);
   if (const auto* gossip = std::get_if<node::GossipEvent>(&event)) queries_.handle(gossip->event);

@@ -49,6 +49,7 @@ class Broker {
     Sink sink;
     std::map<std::uint64_t, std::uint64_t> locks;  // the core's call, by the client's
     std::map<std::uint64_t, std::uint64_t> calls;  // likewise, from admit()
+    std::set<std::uint64_t> online_waits;          // the client's calls
   };
   struct Origin {
     ClientId client = 0;
@@ -71,6 +72,8 @@ class Broker {
   bool apply(Instant now, Session& session, const StreamCommand& command);
   bool apply(Instant now, Session& session, const Watch& watch);
   bool apply(Instant now, Session& session, const Respond& response);
+  void await_online(Session& session, const Call& call);
+  void end_online_waits();
   bool start_query(Instant now, Session& session, const Call& call);
   bool start_status(Instant now, Session& session, const Call& call);
   void send_datagram(Instant now, ClientId client, const Call& call);

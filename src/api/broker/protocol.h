@@ -102,10 +102,10 @@ struct Call {
     kOpenStream,  // `data` is the concatenated Id strings of the listeners that @any avoids
     kKvRead,      // `data` is a kv::Operation, and the result is a kv::Response
     kKvWrite,
-    kDelayedKvRead,         // waits kKvRetryDelay first
-    kQuery,                 // `channel` is its name; see CallData
-    kOnline,                // fails with the reason if the node is offline
-    kStatus,                // see CallData
+    kDelayedKvRead,  // waits kKvRetryDelay first
+    kQuery,          // `channel` is its name; see CallData
+    kOnline,         // fails with the reason if the node is offline; see Broker::await_online()
+    kStatus,         // see CallData
     kSubscriptionsVersion,  // the result identifies the subscriptions so far
     kVisible,  // `data` is such a result; fails with kTimeout until the other nodes know them
     kCount

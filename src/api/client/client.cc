@@ -184,6 +184,19 @@ Result<ByteVector, Error> Client::query(broker::Call call, const std::stop_token
   return Fail(is_open ? executor_->explain(daemon_timeout_error()) : node_closed_error());
 }
 
+void Client::await_online(Instant deadline, ResultCallback<void> done, const CancelToken& token) {
+  // The timer needs the number of the call, and lives for as long as the call's callback.
+  const auto timer = std::make_shared<std::optional<Executor::Timer>>();
+  auto answered = [timer, done = std::move(done)](const broker::Completed& result) {
+    if (result.error) return done(Fail(*result.error));
+    done({});
+  };
+  const std::uint64_t id =
+      start({.kind = broker::Call::Kind::kOnline, .timeout = deadline - executor_->now()},
+            std::move(answered), token);
+  timer->emplace(executor_, deadline, [out = out_, id] { out->push(broker::Cancel{id}); });
+}
+
 void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
                   const CancelToken& token) {
   if (auto error = check_arguments({}, call.channel, 0)) return done(Fail(*std::move(error)));

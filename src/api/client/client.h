@@ -46,6 +46,9 @@ class Client {
   // Blocks without running handlers, so it is only for calls that the Broker answers immediately.
   // Once one has gone unanswered, later ones do not wait until the daemon has sent something.
   Result<ByteVector, Error> query(broker::Call call, const std::stop_token& stop = {});
+  // Completes when the node is online, or with the reason why it is not at `deadline`. Fails
+  // earlier if the daemon is unreachable, or the Broker cannot hold the call.
+  void await_online(Instant deadline, ResultCallback<void> done, const CancelToken& token);
   void lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_lost,
             const CancelToken& token = {});
   Result<std::unique_ptr<Inbox>, Error> open_inbox(const broker::Topic& topic,
