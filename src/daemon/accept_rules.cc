@@ -20,12 +20,6 @@ bool has_exit_rule(const std::vector<AcceptRule>& rules) {
   return std::ranges::any_of(rules, &AcceptRule::is_for_exit);
 }
 
-// A node without a policy may not have fetched it yet, as after a change of identity.
-bool knows_assigned_routes(const node::Node& node) {
-  const node::NetworkRules& network = node.access().network();
-  return !network.denies_all() && (network.latest() || node.replication().is_up_to_date());
-}
-
 }  // namespace
 
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
@@ -36,9 +30,10 @@ std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
 }
 
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
+  const node::NetworkRules& network = engine.node().access().network();
   return accept_rules(engine.config().routes,
-                      knows_assigned_routes(engine.node())
-                          ? engine.node().access().network().assigned_routes()
+                      network.is_known()
+                          ? network.assigned_routes()
                           : remembered_rules(engine.startup_state().store.directory()));
 }
 
@@ -58,8 +53,8 @@ std::string revoked_name(const node::Node& node, const std::string& selector) {
 bool uses_exit(const runtime::Engine& engine) { return has_exit_rule(accept_rules(engine)); }
 
 void remember_assigned_exit(runtime::Engine& engine, const std::function<void()>& on_changed) {
-  if (!knows_assigned_routes(engine.node())) return;
   const node::NetworkRules& network = engine.node().access().network();
+  if (!network.is_known()) return;
   const std::filesystem::path directory = engine.startup_state().store.directory();
   const bool is_assigned = has_exit_rule(network.assigned_routes());
   if (is_assigned == has_exit_rule(remembered_rules(directory))) return;

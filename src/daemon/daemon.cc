@@ -391,13 +391,6 @@ void Daemon::sample_traffic() {
     if (!events_.is_state_change(peer.id, peer.state)) continue;
     if (const auto info = node().status().peer_info(now, peer.id)) emit_peer_events(*info);
   }
-  // Nor does it when it learns that the network has no policy. The note is in the state directory,
-  // so it is looked up only when that changes.
-  const bool has_no_policy = !node().access().network().latest() &&
-                             !node().access().network().denies_all() &&
-                             node().replication().is_up_to_date();
-  if (!std::exchange(had_no_policy_, has_no_policy) && has_no_policy)
-    remember_assigned_exit(engine_, [this] { apply_policy(); });
   if (node().is_hub()) disk_tag_.publish(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace());
   route_coverage_.check(engine_, now - started_);

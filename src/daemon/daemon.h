@@ -154,7 +154,6 @@ class Daemon {
   NodeEvents events_;
   Instant started_;
   Instant next_health_report_;
-  bool had_no_policy_ = false;  // at the last sample
   DropLog drops_;
   RouteCoverage route_coverage_;
   std::optional<io::Signals> signals_;

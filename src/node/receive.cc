@@ -601,6 +601,7 @@ void Node::handle_records(Instant now, Session& session, ConstBytes body) {
   records_.handle_message(now, session, body);
   if (was_waiting && !records_.should_await(*session.id)) hub_client_.handle_synced(now, session);
   records_changed(now);
+  access_.network().handle_sync();
   leases_.establish(now);
 }
 

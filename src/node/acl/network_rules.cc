@@ -90,6 +90,13 @@ void NetworkRules::refresh(Instant now) {
   if (in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))
     emit(PolicyChanged{});
+  handle_sync();  // a network's only hub may need none
+}
+
+void NetworkRules::handle_sync() {
+  if (latest_ || has_synced_ || denies_all() || !records_.is_up_to_date()) return;
+  has_synced_ = true;
+  emit(PolicyChanged{});
 }
 
 }  // namespace ginnel::node

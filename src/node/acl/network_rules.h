@@ -30,6 +30,9 @@ class NetworkRules : Component {
   // nothing.
   const acl::Rules& active() const { return active_; }
   bool denies_all() const { return records_.denies_all(); }
+  // Whether policy() can be taken for the network's. An empty one may only mean that the node has
+  // not fetched it yet, as after a change of identity.
+  bool is_known() const { return !denies_all() && (latest_ || has_synced_); }
   // The newest Policy or PendingPolicy, or null.
   const records::RecordPtr& latest() const { return latest_; }
   // Set while a policy is pending confirmation. A restart rolls it back too.
@@ -39,6 +42,9 @@ class NetworkRules : Component {
   // Call when the record set or this node's name or tags have changed, and at rollback_at(). Emits
   // PolicyChanged.
   void refresh(Instant now);
+  // Call when a sync may have ended, after refresh(). Emits PolicyChanged if this reveals that the
+  // network has no policy.
+  void handle_sync();
 
  private:
   Service<NameResolver> names_;
@@ -55,6 +61,7 @@ class NetworkRules : Component {
   std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;
   bool was_rolled_back_ = false;
+  bool has_synced_ = false;  // tracked only while there is no policy
 };
 
 }  // namespace ginnel::node

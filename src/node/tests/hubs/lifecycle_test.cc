@@ -513,5 +513,19 @@ TEST_F(LifecycleTest, JoiningAgainChangesTagsOnlyAfterExpiry) {
             role("b"));
 }
 
+TEST_F(LifecycleTest, FirstSyncReportsThatThereIsNoPolicy) {
+  const Host bob = join_and_start("bob");
+  const NetworkRules& rules = bob->node->access().network();
+  EXPECT_FALSE(rules.is_known());
+  wire_.run(5s, [&] {
+    if (!rules.is_known()) bob->events.clear();
+    return false;
+  });
+  EXPECT_TRUE(rules.is_known());
+  EXPECT_TRUE(std::ranges::any_of(bob->events, [](const Event& event) {
+    return std::holds_alternative<PolicyChanged>(event);
+  }));
+}
+
 }  // namespace
 }  // namespace ginnel::node
