@@ -20,6 +20,7 @@
 
 #include "base/assert.h"
 #include "io/as_invoker.h"
+#include "io/linux/privileges.h"
 #include "io/system_error.h"
 
 namespace ginnel::io {
@@ -73,12 +74,12 @@ void exchange_identities() {
   GINNEL_ASSERT(::syscall(kSetGids, other_gid, other_gid, gid) == 0);
   GINNEL_ASSERT(::syscall(kSetUids, other_uid, other_uid, uid) == 0);
 
-  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-  GINNEL_ASSERT(::syscall(SYS_capget, &header, sets.data()) == 0);
+  auto capabilities = read_capabilities();
+  GINNEL_ASSERT(capabilities.has_value());
+  CapabilitySets& sets = *capabilities;
   for (auto& word : sets) word.effective = other_uid == 0 ? word.permitted : 0;
   sets[0].effective |= sets[0].permitted & (1U << CAP_NET_ADMIN | 1U << CAP_NET_BIND_SERVICE);
-  GINNEL_ASSERT(::syscall(SYS_capset, &header, sets.data()) == 0);
+  GINNEL_ASSERT(write_capabilities(sets));
   // With fs.suid_dumpable, /proc/self/mem and /proc/self/environ would now belong to the owner.
   GINNEL_ASSERT(::prctl(PR_SET_DUMPABLE, 0UL, 0UL, 0UL, 0UL) == 0);
 }

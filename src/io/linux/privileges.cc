@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 
 #include "base/writer.h"
@@ -17,39 +16,47 @@
 
 namespace ginnel::io {
 
+std::optional<CapabilitySets> read_capabilities() {
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  CapabilitySets sets{};
+  if (::syscall(SYS_capget, &header, sets.data()) != 0) return std::nullopt;
+  return sets;
+}
+
+bool write_capabilities(const CapabilitySets& sets) {
+  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
+  return ::syscall(SYS_capset, &header, sets.data()) == 0;
+}
+
 Result<void, Error> restrict_privileges(std::span<const int> retained) {
   const auto failure = [] { return Fail(system_error(errno, Errc::kInternal, "drop privileges")); };
   if (::prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) != 0) return failure();
-  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-  if (::syscall(SYS_capget, &header, sets.data()) != 0) return failure();
-  for (unsigned long number = 0; number < 32 * sets.size(); ++number) {
+  auto sets = read_capabilities();
+  if (!sets) return failure();
+  for (unsigned long number = 0; number < 32 * sets->size(); ++number) {
     if (std::ranges::count(retained, static_cast<int>(number)) > 0) continue;
     // This fails without CAP_SETPCAP, but no_new_privs already keeps exec from regaining any.
     (void)::prctl(PR_CAPBSET_DROP, number, 0UL, 0UL, 0UL);
-    __user_cap_data_struct& word = sets[number / 32];
+    __user_cap_data_struct& word = (*sets)[number / 32];
     for (auto* set : {&word.effective, &word.permitted, &word.inheritable})
       *set &= ~(1U << number % 32);
   }
-  if (::syscall(SYS_capset, &header, sets.data()) != 0) return failure();
+  if (!write_capabilities(*sets)) return failure();
   return {};
 }
 
 bool has_capability(int capability) {
   const auto number = static_cast<unsigned long>(capability);
-  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-  return ::syscall(SYS_capget, &header, sets.data()) == 0 &&
-         (sets[number / 32].effective & 1U << number % 32) != 0;
+  const auto sets = read_capabilities();
+  return sets && ((*sets)[number / 32].effective & 1U << number % 32) != 0;
 }
 
 void raise_ambient_capability(int capability) {
   const auto number = static_cast<unsigned long>(capability);
-  __user_cap_header_struct header{_LINUX_CAPABILITY_VERSION_3, 0};
-  std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3> sets{};
-  if (::syscall(SYS_capget, &header, sets.data()) != 0) return;
-  sets[number / 32].inheritable |= 1U << number % 32;
-  if (::syscall(SYS_capset, &header, sets.data()) != 0) return;
+  auto sets = read_capabilities();
+  if (!sets) return;
+  (*sets)[number / 32].inheritable |= 1U << number % 32;
+  if (!write_capabilities(*sets)) return;
   (void)::prctl(PR_CAP_AMBIENT, static_cast<unsigned long>(PR_CAP_AMBIENT_RAISE), number, 0UL, 0UL);
 }
 

@@ -4,11 +4,19 @@
 #include <linux/capability.h>
 #include <sys/types.h>
 
+#include <array>
 #include <filesystem>
+#include <optional>
 #include <set>
 #include <span>
 
 namespace ginnel::io {
+
+// A thread's capabilities as in capget(2). Each element holds 32 bits of each set.
+using CapabilitySets = std::array<__user_cap_data_struct, _LINUX_CAPABILITY_U32S_3>;
+// These two are async-signal-safe, and set errno if they fail.
+std::optional<CapabilitySets> read_capabilities();
+bool write_capabilities(const CapabilitySets& sets);
 
 // Permanently drops all capabilities except `retained` (CAP_* numbers) and sets no_new_privs. Both
 // are per-thread attributes, so call this before starting any thread. Errors: kPermission,
