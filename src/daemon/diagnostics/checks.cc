@@ -30,10 +30,6 @@ Severity missing_tun_severity(const NodeFacts& node) {
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
 
-std::string join_with_commas(const std::vector<std::string>& items) {
-  return join_text(items, ", ");
-}
-
 std::string size_text(std::int64_t bytes) {
   if (bytes % kMebibyte == 0) return std::to_string(bytes / kMebibyte) + " MiB";
   return std::to_string(bytes / 1024) + " KiB";
@@ -88,7 +84,7 @@ Check check_files(const NodeFacts& node) {
   if (node.insecure_files.empty()) return ok(kCode, "the state directory is private");
   std::vector<std::string> paths;
   for (const InsecureFile& file : node.insecure_files) paths.push_back(file.path.string());
-  return {kCode, Severity::kError, "other users can read " + join_with_commas(paths),
+  return {kCode, Severity::kError, "other users can read " + join_text(paths, ", "),
           "ginnel doctor --fix, or chmod go= on these files; then treat the keys as compromised"};
 }
 
@@ -167,13 +163,13 @@ Check check_reverse_path(const HostFacts& host) {
   if (strict.empty()) return ok(kCode, "rp_filter is off or loose");
   std::vector<std::string> standby = host.asymmetric_uplinks;
   std::erase_if(standby, [&](const auto& name) { return std::ranges::count(strict, name) == 0; });
-  return {kCode, Severity::kWarning,
-          "rp_filter is strict on " + join_with_commas(strict) +
-              ": asymmetrically routed packets are dropped" +
-              (standby.empty()
-                   ? ""
-                   : ", which prevents failover to the uplink " + join_with_commas(standby)),
-          "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
+  return {
+      kCode, Severity::kWarning,
+      "rp_filter is strict on " + join_text(strict, ", ") +
+          ": asymmetrically routed packets are dropped" +
+          (standby.empty() ? ""
+                           : ", which prevents failover to the uplink " + join_text(standby, ", ")),
+      "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
 }
 
 // The daemon probes the kernel, and add_daemon_problems() reports what it finds.
@@ -269,30 +265,30 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
     for (const Endpoint& port : survey.closed_probe_ports) ports.push_back(port.text());
     return {kCode, Severity::kWarning,
             "a hub's second UDP port does not respond, so some peers may stay relayed: " +
-                join_with_commas(ports),
+                join_text(ports, ", "),
             std::string(path::reason_hint(path::Reason::kProbePortClosed))};
   }
   if (unreachable.empty())
-    return ok(kCode, "all hubs are reachable over UDP: " + join_with_commas(reachable));
+    return ok(kCode, "all hubs are reachable over UDP: " + join_text(reachable, ", "));
   if (reachable.empty() && by_tcp && !blocked) {
     return {kCode, Severity::kWarning,
-            "no UDP connectivity to " + join_with_commas(unreachable) + ": " +
+            "no UDP connectivity to " + join_text(unreachable, ", ") + ": " +
                 connectivity_summary(survey),
             "for faster paths, allow UDP through all firewalls"};
   }
   if (reachable.empty() && daemon && !daemon->hub_relay.empty()) {
     return {kCode, Severity::kWarning,
-            "no direct path to " + join_with_commas(unreachable) + ": connected through " +
+            "no direct path to " + join_text(unreachable, ", ") + ": connected through " +
                 daemon->hub_relay,
             "allow UDP to the hub through all firewalls, so that this node needs no relay"};
   }
   // A node needs only one hub.
   const Severity severity = reachable.empty() && !by_tcp ? Severity::kError : Severity::kWarning;
   if (blocked) {
-    return {kCode, severity, "the host firewall blocks UDP to " + join_with_commas(unreachable),
+    return {kCode, severity, "the host firewall blocks UDP to " + join_text(unreachable, ", "),
             "allow outbound UDP to these addresses (see `nft list ruleset`)"};
   }
-  Error error = make_hub_error(Errc::kHubUnreachable, join_with_commas(unreachable));
+  Error error = make_hub_error(Errc::kHubUnreachable, join_text(unreachable, ", "));
   if (reachable.empty()) error.set_remedy(Remedy::kCheckHubOrItsAddress);
   return {kCode, severity, error.text, doc::command_hint(error)};
 }
@@ -300,7 +296,7 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
 Check check_hub_names(const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_NAME";
   if (survey.unresolved.empty()) return ok(kCode, "all hub names resolve");
-  const Error error = make_hub_error(Errc::kHubName, join_with_commas(survey.unresolved));
+  const Error error = make_hub_error(Errc::kHubName, join_text(survey.unresolved, ", "));
   return {kCode, Severity::kError, error.text, doc::command_hint(error)};
 }
 
