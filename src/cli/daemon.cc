@@ -26,8 +26,6 @@ Result<local_api::Client, Error> connect(const Context& context, const Arguments
 
 Error daemon_exited_error() { return {Errc::kNotRunning, "the daemon exited", "ginnel up"}; }
 
-Error interrupted_error() { return {Errc::kCancelled, "interrupted", ""}; }
-
 bool is_interrupted(const Context& context, std::chrono::milliseconds timeout) {
   pollfd interrupt{context.interrupt_fd, POLLIN, 0};
   return ::poll(&interrupt, 1, static_cast<int>(timeout.count())) != 0;

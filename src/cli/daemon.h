@@ -4,6 +4,7 @@
 #include <functional>
 #include <thread>
 
+#include "apps/interrupted.h"
 #include "cli/command.h"
 #include "cli/document.h"
 #include "cli/render.h"
@@ -17,7 +18,7 @@ namespace ginnel::cli {
 Result<local_api::Client, Error> connect(const Context& context, const Arguments& arguments);
 
 Error daemon_exited_error();
-Error interrupted_error();
+using apps::interrupted_error;
 
 // Waits up to `timeout` for Ctrl-C.
 bool is_interrupted(const Context& context, std::chrono::milliseconds timeout = {});

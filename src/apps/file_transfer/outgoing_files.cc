@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "apps/file_transfer/file_hash.h"
+#include "apps/interrupted.h"
 #include "base/printable.h"
 #include "io/clock.h"
 #include "runtime/config/values.h"
@@ -24,8 +25,6 @@ Error file_changed_error(const Source& source) {
   return {Errc::kFile, "send " + source.path() + ": the file changed during the transfer",
           "retry when it is not being written to"};
 }
-
-Error interrupted_error() { return {Errc::kCancelled, "interrupted", ""}; }
 
 // Returns true for errors that retrying cannot fix.
 bool is_permanent(const Error& error, bool has_connected) {
