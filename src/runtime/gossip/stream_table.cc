@@ -34,7 +34,7 @@ bool StreamTable::add(swim::StreamId id, io::TcpStream stream, bool dialed) {
   return watched.has_value();
 }
 
-void StreamTable::write(swim::StreamId id, ByteVector bytes) {
+void StreamTable::write(swim::StreamId id, ConstBytes bytes) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
   Connection& connection = it->second;

@@ -35,7 +35,7 @@ class StreamTable {
   bool open(swim::StreamId id, const Endpoint& to);
   // Returns false, closing the stream, if the event loop cannot watch it.
   bool add(swim::StreamId id, io::TcpStream stream, bool dialed);
-  void write(swim::StreamId id, ByteVector bytes);
+  void write(swim::StreamId id, ConstBytes bytes);
   void close(swim::StreamId id);
   // Closes the stream at once, discarding unsent data.
   void abort(swim::StreamId id);

@@ -71,7 +71,7 @@ bool TcpDatagrams::enqueue(ConnectionId id, ConstBytes datagram) {
   }
   write_framed(datagram, bytes);
   touch(id, connection);
-  sockets_.write(id, std::move(bytes));
+  sockets_.write(id, bytes);
   return connections_.contains(id);
 }
 
