@@ -67,7 +67,10 @@ bool PeerResolver::look_up(std::string_view peer) const {
 }
 
 Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
-  if (peer == kMasterAlias) return election_manager_.current_master();
+  if (peer == kMasterAlias) {
+    election_manager_.record_use();
+    return election_manager_.current_master();
+  }
   if (is_mistaken_selector(peer)) {
     return Fail(Error{Errc::kUnknownPeer, "no peer named " + std::string(peer),
                       "to select a node by its ACL tag, use @any:KEY=VALUE"});

@@ -12,7 +12,7 @@ class PeerResolver final : Component, public NameResolver {
  public:
   PeerResolver(const NodeContext& context, const LocalIdentity& identity, const TrustStore& trust,
                const NetworkRules& rules, AdmissionPolicy& admission, const RecordService& records,
-               const HubClient& hub_client, const ElectionManager& election_manager,
+               const HubClient& hub_client, ElectionManager& election_manager,
                const WgClientManager& wg_clients, const RouteSelector& routes)
       : Component(context),
         directory_service_(context.services.directory),
@@ -46,7 +46,7 @@ class PeerResolver final : Component, public NameResolver {
   AdmissionPolicy& admission_;
   const RecordService& records_;
   const HubClient& hub_client_;
-  const ElectionManager& election_manager_;
+  ElectionManager& election_manager_;
   const WgClientManager& wg_clients_;
   const RouteSelector& routes_;
 };

@@ -125,7 +125,6 @@ std::optional<Id> ElectionManager::provisional(Instant now) const {
 }
 
 Result<Id, Error> ElectionManager::current_master() const {
-  is_used_ = true;
   if (reported_.is_present) return reported_.id;
   if (own_.uses_shared_secret()) {
     return Fail(Error{Errc::kSharedSecret, "a shared-secret network has no Master", ""});

@@ -183,7 +183,7 @@ class ElectionManager : Component {
   Instant next_rejection_warning_;
   raft::Term reserved_term_ = 0;  // etcd's tokens are below this term's
   std::optional<Id> revoked_by_;  // the hub that has reported it
-  mutable bool is_used_ = false;
+  bool is_used_ = false;
   std::optional<Instant> master_lost_at_;
   ReportedState reported_;  // as of the last MasterChanged
   raft::Members reported_members_;
