@@ -5,6 +5,16 @@
 #include "runtime/doc/command_hints.h"
 
 namespace ginnel::doc {
+namespace {
+
+constexpr std::pair<const char*, std::uint64_t Losses::*> kLossCounters[] = {
+    {"messages_not_sent", &Losses::messages_not_sent},
+    {"messages_unknown", &Losses::messages_unknown},
+    {"kcp_packets", &Losses::kcp_packets},
+    {"ip_packets", &Losses::ip_packets},
+    {"frames", &Losses::frames}};
+
+}  // namespace
 
 bool is_direct(PathKind kind) {
   return kind == PathKind::kLan || kind == PathKind::kDirect || kind == PathKind::kPunched;
@@ -58,9 +68,15 @@ void describe(Coder& coder, RepairInfo& repair) {
   repair.rate = bits_per_second / 8;
 }
 
+void describe(Coder& coder, Losses& losses) {
+  for (const auto& [key, counter] : kLossCounters) coder.field(key, losses.*counter);
+}
+
 std::map<std::string, std::uint64_t> nonzero_counts(const Losses& losses) {
-  auto out = decode<std::map<std::string, std::uint64_t>>(encode_request(losses)).value();
-  std::erase_if(out, [](const auto& entry) { return entry.second == 0; });
+  std::map<std::string, std::uint64_t> out;
+  for (const auto& [key, counter] : kLossCounters) {
+    if (losses.*counter > 0) out[key] = losses.*counter;
+  }
   return out;
 }
 

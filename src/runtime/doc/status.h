@@ -18,7 +18,7 @@ void describe(Coder& coder, PathKind& kind);
 void describe(Coder& coder, Pacing& pacing);
 void describe(Coder& coder, PathInfo& path);  // without `rtt` and `loss`
 void describe(Coder& coder, RepairInfo& repair);
-GINNEL_FIELDS_OF(Losses, messages_not_sent, messages_unknown, kcp_packets, ip_packets, frames)
+void describe(Coder& coder, Losses& losses);
 GINNEL_FIELDS_OF(portmap::Report, state, (external, or_null), (protocol, or_null),
                  (router, or_null), (protocols, as_is, "offers"), text)
 
