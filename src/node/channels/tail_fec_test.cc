@@ -63,6 +63,7 @@ class TailFecTest : public ::testing::Test {
     receiver_.channels.discard_stream(key(id));
     (void)drain();
   }
+  int count_complete_flights();
 
   Rng rng_ = Rng::from_seed(1);
   bool varies_mtu_ = false;
@@ -72,14 +73,14 @@ class TailFecTest : public ::testing::Test {
   End receiver_{{2, 1}};
 };
 
-TEST_F(TailFecTest, RecoversMostFlightsAndNeverCorruptsOne) {
-  constexpr std::uint64_t kFlights = 100;
-  std::uint64_t complete = 0;
-  varies_mtu_ = true;
-  for (std::uint64_t id = 1; id <= kFlights; ++id) {
+// Sends flights over a path that reorders packets and loses 3%. Returns how many of 100 arrive
+// whole.
+int TailFecTest::count_complete_flights() {
+  int complete = 0;
+  for (std::uint64_t id = 1; id <= 100; ++id) {
     const ByteVector data = write(id, 20'000 + rng_.below(130'000));
     std::vector<ByteVector> frames = drain();
-    ASSERT_LE(std::ranges::count_if(frames, is_repair) * 6, std::ssize(frames));
+    EXPECT_LE(std::ranges::count_if(frames, is_repair) * 6, std::ssize(frames));
     for (std::size_t i = 1; i < frames.size(); ++i) {
       if (rng_.chance(0.1)) std::swap(frames[i - 1], frames[i]);
     }
@@ -87,14 +88,23 @@ TEST_F(TailFecTest, RecoversMostFlightsAndNeverCorruptsOne) {
       if (!rng_.chance(0.03)) deliver(frame);
     }
     const ByteVector received = read(id);
-    ASSERT_LE(received.size(), data.size());
-    ASSERT_TRUE(std::equal(received.begin(), received.end(), data.begin()));
+    EXPECT_TRUE(std::ranges::mismatch(received, data).in1 == received.end()) << "flight " << id;
     complete += received.size() == data.size();
     end(id);
     now_ = now_ + 1s;
     receiver_.channels.handle_timeout(now_);
   }
-  EXPECT_GE(complete, kFlights * 3 / 4);  // about one in seven without FEC
+  return complete;
+}
+
+TEST_F(TailFecTest, RecoversMostFlightsAndNeverCorruptsOne) {
+  EXPECT_GE(count_complete_flights(), 90);  // about one in seven without FEC
+}
+
+// A segment that is larger than a symbol ends the protection of its flight.
+TEST_F(TailFecTest, ChangingMtuCorruptsNoFlight) {
+  varies_mtu_ = true;
+  EXPECT_GE(count_complete_flights(), 75);
 }
 
 // The bytes follow from the formulas in docs/protocol.md.
