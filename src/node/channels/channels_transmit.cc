@@ -45,8 +45,10 @@ void Channels::protect(Instant now, const TailFecPolicy& policy, kcp::Segment se
                        Bytes encoded) {
   if (policy.loss == 0 || segment.cmd != kcp::Cmd::kPush) return;
   const KcpSendStream& kcp_stream = *find_outgoing(segment.conv.value());
-  TailFec* const fec = kcp_stream.key().is_stream() ? use_tail_fec() : nullptr;
+  if (!kcp_stream.key().is_stream()) return;
   segment.payload = encoded.subspan(kcp::kHeaderBytes);
+  TailFec* const fec =
+      TailFec::can_start_flight(kcp_stream, segment) ? use_tail_fec() : tail_fec_.get();
   if (!fec || !fec->protect(now, policy, kcp_stream, segment)) return;
   segment.frg = kProtectedFrg;
   Writer header(encoded);

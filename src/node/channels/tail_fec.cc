@@ -40,6 +40,12 @@ std::uint32_t repairs_for(std::uint32_t segments, const TailFecPolicy& policy) {
       std::min(std::ceil(losses + 2 * std::sqrt(losses)), segments * policy.overhead_max));
 }
 
+bool fits_one_code(const KcpSendStream& stream, const kcp::Segment& segment) {
+  return stream.flight_segments() <= TailFec::kFlightSegmentsMax &&
+         stream.outstanding() <= TailFec::kFlightBytesMax &&
+         kLengthBytes + segment.payload.size() <= kSymbolBytesMax;
+}
+
 }  // namespace
 
 TailFec::Decoder::Decoder(WindowBudget& budget) : Codec(budget), code(symbol_size) {}
@@ -51,19 +57,21 @@ bool TailFec::can_add(std::size_t codecs) const {
 
 // --- Sending
 
+bool TailFec::can_start_flight(const KcpSendStream& stream, const kcp::Segment& segment) {
+  return fits_one_code(stream, segment) && stream.is_newest(segment.sn) &&
+         segment.payload.size() + stream.unsent_bytes() >= kFlightBytesMin;
+}
+
 bool TailFec::protect(Instant now, const TailFecPolicy& policy, const KcpSendStream& stream,
                       const kcp::Segment& segment) {
-  const bool is_short =
-      stream.flight_segments() <= kFlightSegmentsMax && stream.outstanding() <= kFlightBytesMax;
-  if (!is_short || kLengthBytes + segment.payload.size() > kSymbolBytesMax) {
+  if (!fits_one_code(stream, segment)) {
     forget_outgoing(stream.number());
     return false;
   }
   if (!stream.is_newest(segment.sn)) return false;  // a retransmission
   auto found = encoders_.find(stream.number());
   if (found == encoders_.end()) {
-    if (segment.payload.size() + stream.unsent_bytes() < kFlightBytesMin) return false;
-    if (!can_add(encoders_.size())) return false;
+    if (!can_start_flight(stream, segment) || !can_add(encoders_.size())) return false;
     found = encoders_.try_emplace(stream.number(), budget_).first;
   } else if (found->second.last == segment.sn) {
     return false;  // likewise

@@ -35,6 +35,8 @@ class TailFec {
   // `budget` must outlive this object.
   explicit TailFec(WindowBudget& budget) : budget_(budget) {}
 
+  // Whether a flight that is worth protecting can begin with this PUSH of a byte stream.
+  static bool can_start_flight(const KcpSendStream& stream, const kcp::Segment& segment);
   // Call for each PUSH of a byte stream, with its payload. Returns true if repairs will cover it.
   bool protect(Instant now, const TailFecPolicy& policy, const KcpSendStream& stream,
                const kcp::Segment& segment);
