@@ -113,8 +113,8 @@ class SessionTable {
   // --- Scheduling
   void wake(const Session& session) {
     if (session.is_closed) return;
-    ready_.insert(session.handle);
-    woken_.insert(session.handle);
+    // A busy session is woken for every packet, and one that is in woken_ is ready already.
+    if (woken_.insert(session.handle).second) ready_.insert(session.handle);
     ++wake_count_;
   }
   // Changes whenever a session may have something new to send.
