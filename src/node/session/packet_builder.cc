@@ -195,7 +195,7 @@ std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& 
             .frame_capacity = capacity,
             .stream_frame_bytes =
                 std::clamp(known_capacity, kFramesMax, kStreamFrameMax) - PeerLink::kNumberedBytes,
-            .is_ip_leading = session.link() && session.repair->ip_credit > 0};
+            .is_ip_leading = session.link() && session.ip_credit > 0};
   return next_in_burst(now, session, slot);
 }
 
@@ -275,12 +275,12 @@ PacketBuilder::Composed PacketBuilder::next_data(Instant now, Session& session, 
   const bool is_paced = !throttle_bulk && session.link() && session.link()->path().may_send(now);
   if (!write(burst.is_ip_leading, throttle_bulk)) {
     // A kind with nothing to send saves no credit, with which it would later block the other.
-    if (is_paced) session.repair->ip_credit = 0;
+    if (is_paced) session.ip_credit = 0;
     if (!write(!burst.is_ip_leading, throttle_bulk)) return {};
     burst.is_ip_leading = !burst.is_ip_leading;
     burst.has_served_other = true;
   }
-  if (is_paced) session.repair->ip_credit += burst.is_ip_leading ? -1 : 1;
+  if (is_paced) session.ip_credit += burst.is_ip_leading ? -1 : 1;
   return composed;
 }
 

@@ -128,10 +128,9 @@ struct SessionRepair {
   Instant loss_reported_at;
   std::optional<Instant> loss_suspected_at;  // of a report that awaits confirmation
   Instant last_loss;                         // reported by the peer or detected here
-  std::int32_t ip_credit = 0;     // packets by which the KCP streams are ahead of IP traffic
-  std::uint32_t lost = 0;         // numbered packets; wraps
-  std::uint64_t sent_before = 0;  // packets, when repair started
-  RepairInfo info;                // at the start or end of the last repair
+  std::uint32_t lost = 0;                    // numbered packets; wraps
+  std::uint64_t sent_before = 0;             // packets, when repair started
+  RepairInfo info;                           // at the start or end of the last repair
   LossMeter meter;
   ThroughputMeter demand;
   std::unique_ptr<SessionLoad> load;  // created lazily
@@ -283,6 +282,8 @@ struct Session {
   Instant held_until, next_demand_ping;      // see PacketBuilder::hold_traffic()
   wire::Reassembler reassembler;
   std::uint32_t next_fragment = 0;
+  // The packets by which the KCP streams are ahead of IP traffic; see PacketBuilder::next_data().
+  std::int32_t ip_credit = 0;
   // These flags are grouped to avoid struct padding.
   bool is_closed = false;  // see SessionTable::close()
   bool has_key_pair = false;
