@@ -426,6 +426,19 @@ TEST(Links, RecoversWhenRouteBecomesLongerAndLossy) {
   }
 }
 
+// Which packets are lost decides how the sender recognizes the new route, hence the many seeds.
+TEST(Links, DoesNotStallAfterRttTriplesWithLoss) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    LinkExperiment experiment(
+        {.link = {.rate = 1.25e6, .delay = 25ms}, .load = Load::kGreedy, .seed = seed});
+    experiment.run(2s);
+    for (SharedLink* wire : {&experiment.uplink, &experiment.downlink})
+      wire->link.set({.rate = 1.25e6, .delay = 75ms, .loss = 0.05});
+    experiment.run(6s);
+    EXPECT_GE(measure(experiment, 3s).mbits, 7) << "seed " << seed;
+  }
+}
+
 // The whole first flight is lost before any path estimate exists.
 TEST(Links, RecoversFromInitialOutage) {
   LinkExperiment experiment(

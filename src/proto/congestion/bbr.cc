@@ -71,8 +71,13 @@ void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, do
   queue_.on_congestion_event(in_flight + acked);
   // A queue shrinks when its senders yield. If the RTT does not move, the route has become longer,
   // and the loss is random. Heavy loss is more likely due to senders that have yet to yield.
-  if (queue_.is_steady() && policer_.last_loss() < kParams.heavy_loss_thresh)
-    return accept_new_route(now);
+  if (queue_.is_steady() && policer_.last_loss() < kParams.heavy_loss_thresh) {
+    accept_new_route(now);
+    // The needless reductions have dragged max_bw down, so it is measured again, as on any new path
+    // (RFC 9000 section 9.4).
+    full_bw_ = 0;
+    return enter_startup(now);
+  }
   const double base_bdp = max_bw_.get() * to_seconds(queue_.base_rtt());
   // Deviation: a competitor that ignores loss, such as BBRv1, would push the limit down to a few
   // packets. A transfer therefore keeps a part of what it had before the congestion began. One that
@@ -82,9 +87,16 @@ void Bbr::update_inflight_hi(Instant now, const recovery::RateSample& sample, do
   inflight_hi_.reduce(now, {.inflight = before_loss, .bdp = base_bdp, .floor = floor});
 }
 
-// What was learned about the old route's queue and loss no longer applies.
+// What was learned about the old route's delay, queue and loss does not apply to the new one.
 void Bbr::accept_new_route(Instant now) {
+  // With the old min_rtt, the window would be less than the new route's BDP. The delivery rate
+  // would then stay below max_bw, and max_bw and the window would shrink each other.
+  min_rtt_ = latest_rtt_;
+  min_rtt_stamp_ = now;
   queue_.reset_base(now);
+  // A loss that is detected late must not set inflight_hi again. Only packets that meet a full
+  // queue can lift that limit early, and there will be none.
+  last_at_full_queue_ = 0;
   inflight_hi_ = {};
   random_loss_ = {};
 }
@@ -239,9 +251,7 @@ void Bbr::finish_probe(Instant now) {
   const bool is_congested = has_queue() || now < policed_until_ + kParams.policer_probe_wait;
   if (successful_probes_ < kParams.probes_before_startup || is_congested)
     return enter(now, has_grown ? State::kProbeBwUp : State::kProbeBwCruise);
-  successful_probes_ = full_bw_count_ = 0;
-  full_bw_reached_ = false;
-  enter(now, State::kStartup);
+  enter_startup(now);
 }
 
 void Bbr::update_cwnd(double acked) {
@@ -258,6 +268,12 @@ void Bbr::enter(Instant now, State state) {
   state_since_ = now;
   rounds_in_state_ = 0;
   if (state == State::kProbeBwUp) full_bw_ = max_bw_.get();
+}
+
+void Bbr::enter_startup(Instant now) {
+  successful_probes_ = full_bw_count_ = 0;
+  full_bw_reached_ = false;
+  enter(now, State::kStartup);
 }
 
 void Bbr::enter_probe_rtt(Instant now) {

@@ -56,6 +56,7 @@ class Bbr final : public CongestionController {
   void finish_probe(Instant now);
   void update_cwnd(double acked);
   void enter(Instant now, State state);
+  void enter_startup(Instant now);
   void enter_probe_rtt(Instant now);
 
   bool may_have_hidden_queue() const;
