@@ -26,6 +26,7 @@ bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
          tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) < kTunables.mode.tcp_rate_enough;
 }
 
+// The first packets must be managed too, so until the RTT is measured, the handshake stands in.
 bool has_high_rtt(const Session& session, std::optional<Nanoseconds> rtt) {
   return rtt ? *rtt >= kTunables.mode.high_rtt : session.had_slow_handshake;
 }
@@ -134,6 +135,8 @@ void LinkRepairManager::handle_frame(Instant now, Session& session, const wire::
     if (losses) handle_loss_report(now, session, *losses, rtt);
     return;
   }
+  // A late ACK for a link that has been freed acknowledges nothing, and must not allocate a new
+  // one.
   if (frame.type == FrameType::kAck && !session.link())
     return out_.count_drop(DropReason::kNotReady);
   PeerLink& link = use_link(now, session, rtt);
@@ -240,6 +243,7 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
       !can_manage(session) || is_overruled(session, IpMode::kSaturated))
     return;
   PeerLink& link = use_link(now, session, rtt);
+  // Bypassed packets are not acknowledged, so it takes an empty numbered one to see their queue.
   if (!session.is_managed()) link.request_rtt_sample();
   const congestion::PathStats path = link.path().stats();
   const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kTunables.mode.standing_queue_min ||
@@ -278,6 +282,8 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
   const bool was_on = repair.mode.has(IpMode::kLoss), was_managed = session.is_managed();
   add_reason(now, session, IpMode::kLoss, rtt);
   if (was_on || !repair.mode.has(IpMode::kLoss)) return;
+  // The link has not seen the bypassed packets. Without the reported rate, FEC and copies would
+  // start only after it had lost enough packets of its own.
   if (!was_managed) repair.link->path().set_initial_loss(loss);
   repair.link->reset_stats();
   repair.sent_before = repair.link->path().stats().packets_sent;
@@ -304,6 +310,7 @@ void LinkRepairManager::review(Instant now, Session& session) {
   // The peer does not report the loss of very sparse traffic.
   const congestion::PathStats path = repair.link->path().stats();
   if (mode.has(IpMode::kLoss) && loss_limits_tcp(path.loss, path.min_rtt)) mode.add(IpMode::kLoss);
+  // To avoid switching back and forth, the reason lasts until the rate is 25% above the limit.
   if (repair.demand.rate >
       kTunables.mode.saturation_rate_max * kTunables.mode.saturation_exit_ratio)
     mode.remove(IpMode::kSaturated);

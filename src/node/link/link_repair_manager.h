@@ -1,5 +1,9 @@
 // Owns each session's transport (peer_link.h), and collects the reasons for which IP packets use it
 // instead of the fast path (ip_mode.h), unless repair has stepped aside (bypass_policy.h).
+//
+// A managed session always has a link. Any other session has one only while it is in use, because a
+// hub has thousands of idle sessions. A new link continues above the packet numbers of the last.
+// The forwarding threads are told whenever a session starts or stops being managed.
 #pragma once
 #include "node/core/component.h"
 #include "node/link/relay_shaper.h"

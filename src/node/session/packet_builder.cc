@@ -229,6 +229,7 @@ std::optional<Transmit> PacketBuilder::next_in_burst(Instant now, Session& sessi
   // Reserve space for padding and the authentication tag.
   const Bytes buffer = slot.subspan(start, slot.size() - start - 2 * crypto::kTagBytes);
   Composed composed;
+  // Fragments leave before anything new. next_data() queues some if its packet exceeds the MTU.
   if (session.outgoing_fragments.empty()) composed = next_data(now, session, throttle_bulk, buffer);
   if (!session.outgoing_fragments.empty()) {
     composed.size = session.outgoing_fragments.front().size();
@@ -368,6 +369,7 @@ PacketBuilder::Composed PacketBuilder::next_packet(Instant now, Session& session
   if (composed.size > kSafePlaintextBytes && !greets_peer) report_large_packet(now, session);
   // Writing a HELLO changes what counts as unanswered, and with it the capacity.
   if (has_hello) burst_->frame_capacity = paths_.frame_capacity(session);
+  // The first HELLO may have been lost because it was too large, so a repeat fits every path.
   const std::size_t path = repeats_hello ? kSafePlaintextBytes : burst_->frame_capacity;
   if (composed.size > (session.wg_client ? out.size() : std::min(path, out.size()))) {
     if (!session.wg_client)

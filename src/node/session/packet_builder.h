@@ -5,7 +5,8 @@
 //
 // A session sends in bursts, which the driver can pass to the kernel in one piece (UDP GSO). A
 // burst ends when the session has nothing more that its pacer permits, so on a slow path it is one
-// packet.
+// packet. All packets of a burst have the same route and source address. A burst also ends as soon
+// as any session is woken between two of its packets, so that urgent traffic never waits for it.
 #pragma once
 #include "node/forwarding/connector.h"
 #include "node/gossip/cluster.h"

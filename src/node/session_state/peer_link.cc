@@ -157,7 +157,7 @@ std::size_t PeerLink::write_copy_or_probe(Instant now, Bytes out, std::size_t ov
   polled_at_ = now;
   while (copies_.next_timeout() && *copies_.next_timeout() <= now) {
     const ByteVector frames = copies_.take(now);
-    if (!path_.may_send_urgent(now)) continue;
+    if (!path_.may_send_urgent(now)) continue;  // a copy is optional, so it never waits
     std::ranges::copy(frames, out.begin());
     stream_overhead_bytes_ += static_cast<double>(frames.size());
     return append_number(now, frames.size(), overhead_bytes, out);
@@ -328,6 +328,8 @@ std::optional<Instant> PeerLink::next_timeout() const {
   std::optional<Instant> out = earlier(path_.next_timeout(), review_at_);
   for (const auto& due : {path_.next_send(polled_at_), path_.next_ack(), copies_.next_timeout(),
                           sender_ ? sender_->next_timeout() : std::nullopt}) {
+    // If the last poll could not act on a deadline, for example behind a full window, reporting it
+    // again would make the driver spin.
     if (due > polled_at_) out = earlier(out, due);
   }
   if (sender_) out = earlier(out, last_push_ + kTunables.link.ip_idle_timeout);

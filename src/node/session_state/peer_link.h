@@ -1,5 +1,6 @@
 // The transport of one session's path, and the link repair on top of it. KCP streams and managed IP
-// packets share its packet numbers, congestion window and pacer.
+// packets share its packet numbers, congestion window and pacer, so that they do not compete with
+// each other at the bottleneck. Real-time IP packets are exempt from the window and the pacer.
 //
 //   link.push(now, packet);                                   // then wake the session
 //   size = link.write_repaired(now, out, overhead);           // a packet of its own

@@ -159,6 +159,8 @@ std::optional<SendTurn> SessionTable::next_ready(Instant now) {
   if (ready_.empty()) return std::nullopt;
   Session* const next = find(next_in_cycle(ready_, last_served_));
   woken_.erase(next->handle);
+  // Overtaking pays only if the next turn can be long. A session that answers a request would
+  // otherwise wait for a burst of every session that is sending a file.
   if (woken_.empty() || overtakers_ == kOvertakersMax || !may_send_burst(now, *next)) {
     overtakers_ = 0;
     last_served_ = next->handle;

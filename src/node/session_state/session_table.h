@@ -1,6 +1,9 @@
 // Owns the sessions and indexes them by handle, Id and receiver index. Also schedules them, with a
 // round-robin ready set and a deadline queue, so that idle sessions cost no time.
 //
+// Expedited sessions go first. Every other ready session gets a turn in each round, and at most
+// kOvertakersMax others go ahead of that turn with their sparse traffic.
+//
 // A reference to a session, or to its channels, links or path agent, stays valid for the whole call
 // into the node, because these objects are retired instead of destroyed.
 #pragma once

@@ -7,6 +7,8 @@
 
 namespace ginnel::congestion {
 
+// Marks the packets that are sent below the estimated bandwidth. Our own rate cannot explain their
+// loss, so they measure the random loss.
 std::uint8_t Bbr::mark() const { return pacing_gain() < 1 || state_ == State::kProbeRtt; }
 
 void Bbr::on_rtt_sample(Instant now, const recovery::RateSample& sample) {
@@ -33,6 +35,7 @@ void Bbr::on_outcome(const recovery::PacketOutcome& outcome) {
                     .was_queue_full = was_queue_full,
                     .rtt = latest_rtt_});
   policer_.add(outcome.is_lost);
+  // Startup overfills the queue on purpose and Drain empties it, so their losses set no limit.
   if (was_queue_full && state_ != State::kStartup && state_ != State::kDrain)
     inflight_hi_.add(outcome.is_lost, random_loss_.proven_rate());
 }
@@ -111,6 +114,7 @@ void Bbr::update_max_bw(Instant now, const recovery::RateSample& sample) {
   const double luck =
       kParams.max_filter_sigmas * std::sqrt(loss * (1 - loss) * Params::kPacketBytes / inflight(1));
   const double bw = sample.rate / (1 - std::clamp(loss - luck, 0., sample.loss));
+  // A round in which the sender held back says nothing against max_bw, and must not age it.
   if (sample.is_round_start && !is_app_limited_ && state_ != State::kProbeRtt &&
       now >= policed_until_) {
     max_bw_.advance();
@@ -234,6 +238,7 @@ void Bbr::update_state(Instant now, double in_flight) {
       if (is_drained || rounds_in_state_ > kParams.drain_rounds_max) finish_probe(now);
       return;
     case State::kProbeRtt:
+      // The duration counts from when the flight has drained, so entering again restarts it.
       if (in_flight > probe_rtt_cwnd_ + kParams.urgent_bytes) return enter(now, State::kProbeRtt);
       if (elapsed < kParams.probe_rtt_duration || rounds_in_state_ == 0) return;
       min_rtt_stamp_ = now;

@@ -3,8 +3,17 @@
 //
 //   Startup -> Drain -> ProbeBwCruise -> ProbeBwUp -> ProbeBwDown -> ProbeBwCruise ...
 //
-// ProbeRtt interrupts any state when min_rtt expires, and Backoff follows excess loss. Never
-// allocates.
+// ProbeRtt interrupts any state when min_rtt expires, and Backoff follows excess loss.
+//
+// Version 1 ignores loss. This controller ignores only random loss, and has a model for each cause:
+//
+//   Cause of loss             Recognized by         Response
+//   the link itself           RandomLossEstimator   none; the packets count as delivered
+//   a full queue              QueueModel            InflightHi limits the window, as CUBIC would
+//   a policer, a short queue  PolicerDetector       max_bw falls to the delivery rate (Backoff)
+//
+// The pacing rate and the window are always positive, so a path can always be measured again.
+// docs/design/transport.md has worked examples. Never allocates.
 #pragma once
 #include <algorithm>
 

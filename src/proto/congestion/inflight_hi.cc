@@ -47,6 +47,7 @@ void InflightHi::reduce(Instant now, const Overflow& overflow) {
 void InflightHi::on_ack(Instant now, double acked) {
   if (!limit_) return;
   const Nanoseconds elapsed = now - limit_->epoch_start;
+  // The queue has not overflowed for a long time, so BBR's own window is enough again.
   if (elapsed > kParams.inflight_hi_duration) return limit_.reset();
   const double t = to_seconds(elapsed) - limit_->k;
   // Deviation: RFC 9438 section 4.3 adds 0.53 packets per round. A full queue drops about half as

@@ -14,6 +14,7 @@ void RandomLossEstimator::add(const Packet& packet) {
     with_room_.add(packet.is_lost);
     rtt_with_room_ += (packet.rtt - rtt_with_room_) / std::lround(with_room_.packets);
   }
+  // Halving both counts keeps the rate, and lets old packets fade.
   if (with_room_.packets >= 2 * kParams.loss_memory)
     with_room_ = {with_room_.packets / 2, with_room_.lost / 2};
   // The gap before the first slow packet was still that of the higher rate.

@@ -7,6 +7,8 @@
 namespace ginnel::congestion {
 
 void Pacer::on_packet_sent(Instant now, std::size_t bytes, double rate, bool has_more) {
+  // If a packet was waiting, time that has passed unused was lost to a late timer, and becomes lag.
+  // Otherwise the sender had nothing to send or no window, and the pause pays off earlier lag.
   const Nanoseconds credit = had_more_ ? kParams.late_burst_max : kParams.send_quantum;
   const Nanoseconds unused = std::max(now - credit - free_at_, 0ns);
   lag_ = std::clamp(had_more_ ? lag_ + unused : lag_ - unused, 0ns, kParams.lag_max);

@@ -66,8 +66,10 @@ Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes b
   if (!sent_packets_.is_valid_ack(*ack)) return Fail(recovery::Drop::kAckOfUnsent);
   feedback_.assign(ack->feedback.begin(), ack->feedback.begin() + ack->feedback_count);
   const recovery::RateSample sample = sent_packets_.on_ack(now, *ack);
+  // A repeated ACK shows no progress, so it must not postpone the probe.
   if (sample.newly_acked == 0) return {};
   if (sample.rtt) lowest_rtt_ = std::min(lowest_rtt_, *sample.rtt);
+  // This ACK ends an outage, and is about to reveal all that the outage dropped.
   if (std::exchange(pto_count_, 0) >= kParams.outage_pto_count) first_after_outage_ = next_number();
   wants_probe_ = false;
   waiting_since_ = now;
@@ -123,6 +125,7 @@ std::optional<Instant> PathTransport::next_ack() const {
 void PathTransport::restart() {
   controller_ = std::make_unique<Bbr>(std::nullopt, sent_packets_.bytes_in_flight() > 0);
   sent_packets_.declare_all_lost();
+  // The users must retransmit these packets, but the new route did not lose them.
   (void)sent_packets_.take_new_outcomes();
   pacer_ = {};
   bytes_beyond_cwnd_ = 0;
@@ -133,6 +136,8 @@ void PathTransport::restart() {
 void PathTransport::reset_controller() {
   if (sent_packets_.bytes_in_flight() == 0) return restart();
   controller_ = std::make_unique<Bbr>(std::nullopt, /*inherits_queue=*/true);
+  // The new address may be a victim's. Treating the change as an outage keeps the probes empty, and
+  // hides the old route's losses from the new controller.
   pto_count_ = kParams.outage_pto_count + 1;
   resume();
 }

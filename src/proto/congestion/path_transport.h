@@ -2,6 +2,12 @@
 // detector, one congestion controller and one pacer. It never sees payloads. Its users number their
 // packets and learn which of them were acknowledged or lost.
 //
+// Guarantees:
+// - No packet number is used twice, and each packet has at most one outcome.
+// - Silence alone is not loss. A packet is lost only once a later one has been acknowledged, or at
+//   a restart().
+// - While packets are in flight, a timer is set or a probe is due, so a lost tail is discovered.
+//
 //   // Sending:
 //   while (path.may_send(now) || path.wants_probe()) {
 //     ... write a packet with the low 32 bits of path.next_number(); break if there is none ...

@@ -1,4 +1,8 @@
 // Tells from RTT samples whether the bottleneck's queue is full, no matter who has filled it.
+//
+// Loss at a full queue is congestion, and other loss is random. The queue's size is unknown, but a
+// queue that overflows holds the RTT at its recent maximum, so the model compares each sample with
+// that and with the base RTT. A longer route gives the same picture; is_steady() tells them apart.
 #pragma once
 #include <optional>
 

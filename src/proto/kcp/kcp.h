@@ -6,6 +6,10 @@
 //   kcp.handle_segments(now, datagram);  // then drain(), and read() on kReadable
 //   kcp.read(out);                       // then drain() to send a window update
 //
+// Each accepted byte is read at most once and in order, and is retransmitted until acknowledged.
+// Nodes do not use this class: their KCP streams (node/channels) share its segment format, but
+// leave acknowledgments and congestion control to the path's transport.
+//
 // Output waits for the periodic flush in handle_timeout(), as in ikcp.c.
 //
 // KCP has no handshake, teardown or authentication. The caller manages the lifetime of

@@ -13,6 +13,7 @@ bool ReceivedPacketTracker::add(Instant now, std::uint32_t truncated) {
   const bool is_largest = range_count_ == 0 || number > largest;
   if (!insert(number)) return false;
   if (is_largest) largest_received_at_ = now;
+  // The delay counts from the last ACK, so the first packet after a pause is acknowledged at once.
   if (!ack_deadline_) ack_deadline_ = std::max(now, last_ack_at_ + kMaxAckDelay);
   if (unacked_ < kTunables.recovery.ack_threshold) {
     ++unacked_;

@@ -4,7 +4,9 @@
 //   tracker.add(now, number);                     // for each numbered packet
 //   if (tracker.next_ack() <= now) size = tracker.write_ack(now, out);
 //
-// Retains the last 32 ranges and repeats each in ten ACK frames. Never allocates.
+// Only packets that have arrived are acknowledged. ACK frames are not retransmitted, so the tracker
+// retains the last 32 ranges and repeats each in ten of them. A duplicate that is older than those
+// ranges goes unnoticed, so the users must detect duplicates of their own data. Never allocates.
 #pragma once
 #include <array>
 #include <optional>

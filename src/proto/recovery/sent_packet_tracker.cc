@@ -153,9 +153,13 @@ void SentPacketTracker::detect_losses(Instant now) {
         reorder_window_ < kTunables.recovery.reorder_window_min ? 0ns : reorder_window_ / 2;
     reordered_at_ = now;
   }
+  // Packets above the largest acknowledged one are never declared lost, however old they are. A
+  // radio link that has paused will still deliver them.
   for (; oldest_ < largest_acked_; ++oldest_) {
     const Packet& packet = at(oldest_);
     if (!packet.in_flight) continue;
+    // At a high rate, three packets pass in microseconds. On a path that reorders, the later packet
+    // must therefore also have been sent a whole reordering window later.
     const bool exceeds_threshold =
         largest_acked_ - oldest_ >= kTunables.recovery.packet_threshold &&
         at(largest_acked_).sent_at - packet.sent_at >= reorder_window_;

@@ -1,5 +1,8 @@
 // Tracks in-flight packets, detects losses and samples the delivery rate.
 //
+// Each packet stays in flight until it has exactly one outcome. "Lost" is final: if the packet is
+// acknowledged after all, that only makes the detection of later losses more patient.
+//
 // Loss detection uses a packet threshold of 3 (RFC 9002 section 6.1.1) and a time threshold of 9/8
 // RTT (section 6.1.2; RFC 8985). Both are extended by the observed reordering delay. Rate sampling
 // follows draft-cheng-iccrg-delivery-rate-estimation.

@@ -12,6 +12,7 @@ std::uint8_t DuplicationPolicy::copies(Instant now, const congestion::PathStats&
   const bool is_congested =
       path.loss > kTunables.duplication.dense_loss_max ||
       path.smoothed_rtt - path.min_rtt > kTunables.duplication.dense_queue_max;
+  // The dense copies may have caused this congestion themselves, so they pause.
   if (std::exchange(is_dense_, false) && is_congested)
     dense_suspended_until_ =
         now + (now - dense_suspended_until_ < kTunables.duplication.relapse_window

@@ -114,6 +114,8 @@ Result<Receiver::Received, Drop> Receiver::handle_duplicate(const Frame& frame) 
 
 Result<Receiver::Received, Drop> Receiver::handle_out_of_order(Instant now, const Frame& frame,
                                                                std::uint32_t ahead) {
+  // The sender has discarded its backlog in an outage and skipped ahead, so the gap will never be
+  // filled. Packets that are still buffered must leave first; this one is then retransmitted.
   if (ahead >= ahead_max_) {
     if (flows_[frame.flow].buffered > 0) return handle_overflow(frame.flow);
     flows_[frame.flow].next_seq = seq_add(frame.seq);
@@ -123,6 +125,8 @@ Result<Receiver::Received, Drop> Receiver::handle_out_of_order(Instant now, cons
   if (is_buffered(frame.flow, frame.seq)) return handle_duplicate(frame);
   const bool is_unordered =
       frame.order == Ordering::kUnordered || frame.packet.size() > store_.kBytesMax;
+  // An unordered packet is delivered at once. If ordered packets of its flow are waiting, it leaves
+  // a placeholder among them, or its number would look like another gap.
   if (is_unordered && flows_[frame.flow].buffered == 0) {
     add_gap(frame.flow, flows_[frame.flow].next_seq, ahead);
     flows_[frame.flow].next_seq = seq_add(frame.seq);
@@ -159,6 +163,7 @@ bool Receiver::buffer_packet(Instant now, const Frame& frame, bool is_delivered)
   if (!flow.is_blocked) blocked_.push_back(frame.flow);
   flow.is_blocked = true;
   flow.bytes += static_cast<std::uint32_t>(store_.packet(slot).size());
+  // Filling the gap releases all of these at once, and a UDP socket drops what it has no space for.
   if (frame.order == Ordering::kShortWait && flow.bytes > kTunables.arq.short_wait_bytes_max)
     skip_gap(frame.flow);
   return true;

@@ -8,8 +8,12 @@
 //   for (auto p = receiver.poll(); !p.empty(); p = receiver.poll()) ... deliver p ...
 //   if (receiver.next_timeout() <= now) receiver.handle_timeout(now);   // then poll()
 //
-// A gap blocks only its own flow, and only for a bounded time. Use one instance per session, across
-// all paths. Not thread-safe. Uses 50 KB, plus up to capacity() buffered packets and 2048 for FEC.
+// Each packet of a sender is delivered at most once. A gap blocks only its own flow, and only for a
+// bounded time. The packets of an ordered flow leave in order, except for one that arrives after
+// its gap was skipped or that precedes the first one seen.
+//
+// Use one instance per session, across all paths. Not thread-safe. Uses 50 KB, plus up to
+// capacity() buffered packets and 2048 for FEC.
 #pragma once
 #include <array>
 #include <map>

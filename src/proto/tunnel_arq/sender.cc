@@ -105,7 +105,9 @@ std::size_t Sender::write_real_time(Instant now, recovery::PacketNumber number, 
   return size;
 }
 
-// The queue's reference to the slot passes to the transmission.
+// Sparse packets go first, but many sparse flows together could starve the bulk flows. They
+// therefore run up a debt, which each bulk packet repays several times over. The queue's reference
+// to the slot passes to the transmission.
 Slot Sender::next_slot(Instant now) {
   if (sparse_debt_ < kTunables.queue.sparse_burst_bytes) {
     if (const Slot sparse = next_sparse(now); sparse != kNoSlot) return sparse;
@@ -208,6 +210,8 @@ std::size_t Sender::transmit(Instant now, recovery::PacketNumber number, Slot sl
   const Bytes packet = store_.packet(slot);
   if (out.size() < Frame::kHeaderBytes + packet.size()) return 0;
   const bool is_first = !meta.has_seq;
+  // The sequence number is assigned here and not in push(), so that a packet that CoDel drops
+  // leaves no gap for the receiver to wait at.
   if (is_first) {
     Flow& flow = flows_[meta.flow];
     meta.seq = flow.next_seq;
@@ -245,6 +249,7 @@ void Sender::handle_feedback(std::uint32_t bits) {
   if (feedback.is_cumulative) {
     Flow& flow = flows_[feedback.flow];
     const std::uint32_t behind = (flow.next_seq - feedback.seq) % Feedback::kSeqModulus;
+    // Feedback has only the low bits. A value further back than any buffered packet is stale.
     if (behind <= kCapacityMax) flow.cumulative_ack = (flow.next_seq - behind) % Frame::kSeqModulus;
     return;
   }
@@ -363,6 +368,7 @@ bool Sender::is_last(const Meta& meta) const {
 
 bool Sender::should_retransmit(Instant now, const Meta& meta) const {
   if (meta.retransmits >= kRetransmitsMax) return false;
+  // A later TCP ACK replaces a lost one. Losing the last would leave the other end to its timeout.
   if (meta.is_pure_ack) return is_last(meta) && !is_stale(now, meta.enqueued_at);
   return !is_too_old(now, meta);
 }

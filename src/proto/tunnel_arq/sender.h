@@ -13,6 +13,10 @@
 //   while (auto outcome = path.poll_outcome()) sender.handle_outcome(now, *outcome);
 //   sender.set_path(...);   // periodically, from path.stats()
 //
+// Delivery is not guaranteed. The sender retransmits a packet only a limited number of times and
+// only while it is still useful, and then leaves recovery to the protocol in the tunnel. No flow
+// can fill the buffer, and duplicates and FEC stay within their budget.
+//
 // Sparse flows (ssh, ping, DNS, connection setup) have priority for up to 3/4 of the bandwidth, and
 // their packets are duplicated according to the loss rate (duplication.h). Bulk flows are
 // fair-queued, with CoDel marking or dropping to keep the queues short.

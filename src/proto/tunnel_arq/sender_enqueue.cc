@@ -24,6 +24,8 @@ constexpr double kDownloadLossMin = 0.0005;
 bool Sender::push(Instant now, ConstBytes packet) {
   const auto inner = InnerPacket::parse(packet);
   if (!inner || packet.size() > kPacketBytesMax) return false;
+  // During a long outage, each new packet replaces the backlog. When the path returns, the inner
+  // TCP's latest retransmission is then the first to arrive.
   if (unacked_since_ && is_stale(now, *unacked_since_)) discard_all(now);
   const auto id = static_cast<std::uint16_t>(inner->flow % Frame::kFlows);
   if (inner->is_pure_ack && hold_ack(now, id, packet, *inner)) return true;
@@ -98,7 +100,9 @@ Slot Sender::pop_real_time() {
   return slot;
 }
 
-// Returns false if the ACK should be queued normally.
+// A download's TCP ACKs can fill a slow uplink. An ACK that closely follows another therefore waits
+// briefly, and a later one that covers the same data takes its place. Returns false if the ACK
+// should be queued normally.
 bool Sender::hold_ack(Instant now, std::uint16_t id, ConstBytes packet, const InnerPacket& inner) {
   Flow& flow = flows_[id];
   if (flow.held_ack != kNoSlot) {
