@@ -1,47 +1,62 @@
 # Helpers that declare modules, libraries and tests.
 
-# There are four kinds of code, which differ in optimization and in their precompiled headers:
-#   hot        handles packets and messages, or runs in the simulator
-#   cold       the rest of the product; optimizing it fully would only lengthen the build
-#   test       tests, which spend their time in the code that they call
-#   node_test  tests that include node.h, the most expensive header
+# There are three kinds of code, which differ in optimization and in their precompiled headers:
+#   hot    handles packets and messages, or runs in the simulator
+#   cold   the rest of the product; optimizing it fully would only lengthen the build
+#   test   tests, which spend their time in the code that they call
 set(ginnel_unoptimized -O0 -Wp,-U_FORTIFY_SOURCE -fno-function-sections)
 set(ginnel_hot_options "")
 set(ginnel_cold_options $<$<CONFIG:Release>:-Os> "$<$<CONFIG:Debug>:${ginnel_unoptimized}>")
 set(ginnel_test_options ${ginnel_unoptimized} ${GINNEL_TEST_CODE_FLAGS})
-set(ginnel_node_test_options ${ginnel_test_options})
 
-# Precompiled headers pay off with Clang, which also stores their template instantiations.
+# Precompiled headers pay off with Clang, which also stores their template instantiations. Each kind
+# has a second one that adds node.h: its 350 headers take longer to parse than most modules do.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
   add_compile_options(-fPIC -pthread)  # must be equal in a precompiled header and its users
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
-  foreach(kind hot cold test node_test)
-    add_library(pch_${kind} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
-    target_compile_options(pch_${kind} PRIVATE ${ginnel_${kind}_options})
-    target_precompile_headers(pch_${kind} PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
-      <cmath> <condition_variable> <deque> <filesystem> <functional> <list> <map> <memory> <mutex>
-      <optional> <set> <span> <string> <thread> <unordered_map> <variant> <vector>)
+  foreach(kind hot cold test)
+    foreach(pch pch_${kind} pch_${kind}_node)
+      add_library(${pch} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
+      target_compile_options(${pch} PRIVATE ${ginnel_${kind}_options})
+      target_precompile_headers(${pch} PRIVATE <algorithm> <array> <atomic> <charconv> <chrono>
+        <cmath> <condition_variable> <deque> <filesystem> <functional> <list> <map> <memory> <mutex>
+        <optional> <set> <span> <string> <thread> <unordered_map> <variant> <vector>)
+      if(kind STREQUAL "cold")
+        target_precompile_headers(${pch} PRIVATE <nlohmann/json.hpp>)
+        target_link_libraries(${pch} PRIVATE nlohmann_json::nlohmann_json)
+      elseif(kind STREQUAL "test")
+        target_precompile_headers(${pch} PRIVATE <gmock/gmock.h>)
+        target_link_libraries(${pch} PRIVATE GTest::gmock)
+      endif()
+    endforeach()
+    target_precompile_headers(pch_${kind}_node PRIVATE src/node/node.h)
   endforeach()
-  target_precompile_headers(pch_cold PRIVATE <nlohmann/json.hpp>)
-  target_precompile_headers(pch_test PRIVATE <gmock/gmock.h>)
-  target_precompile_headers(pch_node_test PRIVATE <gmock/gmock.h> src/node/node.h)
-  target_link_libraries(pch_cold PRIVATE nlohmann_json::nlohmann_json)
-  target_link_libraries(pch_test PRIVATE GTest::gmock)
-  target_link_libraries(pch_node_test PRIVATE GTest::gmock)
 endif()
 
-# ginnel_compile_as(KIND TARGET)
+# ginnel_compile_as(KIND TARGET [NODE])
+# NODE, here and below, says that the sources include node.h or most of its headers.
 function(ginnel_compile_as kind target)
+  if(kind STREQUAL "hot" AND NOT GINNEL_OPTIMIZE_HOT_CODE)
+    set(kind cold)
+  endif()
   target_compile_options(${target} PRIVATE ${ginnel_${kind}_options})
-  if(TARGET pch_${kind})
-    target_precompile_headers(${target} REUSE_FROM pch_${kind})
+  set(pch pch_${kind})
+  if("NODE" IN_LIST ARGN)
+    set(pch pch_${kind}_node)
+  endif()
+  if(TARGET ${pch})
+    target_precompile_headers(${target} REUSE_FROM ${pch})
   endif()
 endfunction()
 
-# ginnel_module(NAME [COLD] SOURCES ... [DEPS ...] [TESTS ...] [TEST_DEPS ...])
+# ginnel_module(NAME [COLD] [NODE] SOURCES ... [DEPS ...] [TESTS ...] [TEST_DEPS ...])
 # Adds the static library ginnel_NAME (alias ginnel::NAME) and the unit test NAME_test.
 function(ginnel_module name)
-  cmake_parse_arguments(ARG "COLD" "" "SOURCES;DEPS;TESTS;TEST_DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "COLD;NODE" "" "SOURCES;DEPS;TESTS;TEST_DEPS" ${ARGN})
+  set(node "")
+  if(ARG_NODE)
+    set(node NODE)
+  endif()
   add_library(ginnel_${name} STATIC ${ARG_SOURCES})
   add_library(ginnel::${name} ALIAS ginnel_${name})
   set_target_properties(ginnel_${name} PROPERTIES EXPORT_NAME ${name} OPTIMIZE_DEPENDENCIES ON)
@@ -50,16 +65,16 @@ function(ginnel_module name)
   target_include_directories(ginnel_${name} INTERFACE
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   if(ARG_COLD)
-    ginnel_compile_as(cold ginnel_${name})
+    ginnel_compile_as(cold ginnel_${name} ${node})
   else()
-    ginnel_compile_as(hot ginnel_${name})
+    ginnel_compile_as(hot ginnel_${name} ${node})
     # A linker keeps the first copy of each inline function, which would be an unoptimized one.
     # Options precede the objects, so mold then finds the optimized copy first.
     target_link_options(ginnel_${name} INTERFACE
       $<BUILD_INTERFACE:$<$<CONFIG:Debug>:$<TARGET_FILE:ginnel_${name}>>>)
   endif()
   if(ARG_TESTS)
-    ginnel_test(${name}_test SOURCES ${ARG_TESTS} DEPS ginnel_${name} ${ARG_TEST_DEPS})
+    ginnel_test(${name}_test ${node} SOURCES ${ARG_TESTS} DEPS ginnel_${name} ${ARG_TEST_DEPS})
   endif()
 endfunction()
 
@@ -95,13 +110,13 @@ if(GINNEL_BUILD_TESTS)
   add_custom_target(unit_tests)  # everything that the tests labeled `unit` need
 endif()
 
-# ginnel_test(NAME SOURCES ... DEPS ...)
+# ginnel_test(NAME [NODE] SOURCES ... DEPS ...)
 # Adds a GoogleTest program. The macro GINNEL_TESTDATA is the testdata directory next to it.
 function(ginnel_test name)
   if(NOT GINNEL_BUILD_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "NODE" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
   add_dependencies(unit_tests ${name})
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} GTest::gmock GTest::gtest_main)
@@ -109,8 +124,8 @@ function(ginnel_test name)
     target_compile_definitions(${name} PRIVATE
       GINNEL_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   endif()
-  if(ARG_DEPS MATCHES "node_testing|sim_(nodes|nat|links)")
-    ginnel_compile_as(node_test ${name})
+  if(ARG_NODE)
+    ginnel_compile_as(test ${name} NODE)
   else()
     ginnel_compile_as(test ${name})
   endif()

@@ -12,7 +12,7 @@ ginnel_module(sim_world
     world/nat/punch_test.cc world/topology_test.cc world/world_test.cc)
 
 # Full nodes on the simulated network.
-ginnel_module(sim_nodes
+ginnel_module(sim_nodes NODE
   SOURCES chaos/chaos.cc nodes/network.cc nodes/node_host.cc scenarios/node_schedule.cc
     checkers/nonce_checker.cc checkers/request_checker.cc scenarios/stalls.cc
     chaos/stream_traffic.cc chaos/traffic.cc nodes/virtual_dataplane.cc mesh/idle_mesh.cc
@@ -23,13 +23,14 @@ ginnel_module(sim_nodes
     chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc mesh/idle_test.cc
     scale/hub_scale_test.cc scale/work_test.cc scenarios/durable_test.cc)
 
-ginnel_test(sim_overload_test SOURCES scale/overload_test.cc
+ginnel_test(sim_overload_test NODE SOURCES scale/overload_test.cc
   DEPS ginnel::sim_nodes ginnel_crypto_memo)
 
 # The public simulator (include/ginnel/sim.h), for testing applications.
 add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
 add_library(ginnel::sim ALIAS ginnel_sim)
 ginnel_bundle(ginnel_sim ginnel_sim_nodes ginnel_api)
+ginnel_compile_as(hot ginnel_sim NODE)
 set_target_properties(ginnel_sim PROPERTIES EXPORT_NAME sim)
 ginnel_test(sim_library_test SOURCES library/headers_test.cc library/messaging_test.cc
   library/slow_link_test.cc library/streams_test.cc library/jobs_test.cc
@@ -49,6 +50,7 @@ target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
 if(NOT WIN32)
   add_executable(fleet_generator ../bench/scale/fleet_generator.cc)
   target_link_libraries(fleet_generator PRIVATE ginnel_runtime_engine)
+  ginnel_compile_as(hot fleet_generator NODE)
 endif()
 add_executable(kv_worker EXCLUDE_FROM_ALL ../bench/scale/kv_worker.cc)
 target_link_libraries(kv_worker PRIVATE ginnel_backends)
@@ -67,13 +69,13 @@ set_tests_properties(gossip_rows PROPERTIES LABELS sim TIMEOUT 60
   PASS_REGULAR_EXPRESSION "memberlist,blocked,SWIM,16,2,4000,64,1,[0-9]+,")
 
 # NAT traversal between full nodes.
-ginnel_module(sim_nat SOURCES nat/nat_lab.cc DEPS ginnel::sim_nodes
+ginnel_module(sim_nat NODE SOURCES nat/nat_lab.cc DEPS ginnel::sim_nodes
   TESTS nat/hub_behind_nat_test.cc nat/port_search_test.cc nat/relay_off_test.cc)
 add_executable(ginnel-sim-nat nat/ginnel_sim_nat.cc)
 target_link_libraries(ginnel-sim-nat PRIVATE ginnel_sim_nat)
 
 # Master election.
-ginnel_module(sim_election
+ginnel_module(sim_election NODE
   SOURCES election/election_checker.cc election/election_faults.cc election/election_sim.cc
   DEPS ginnel::node
   TESTS election/election_sim_test.cc
@@ -82,14 +84,14 @@ add_executable(ginnel-sim-election election/ginnel_sim_election.cc)
 target_link_libraries(ginnel-sim-election PRIVATE ginnel_sim_election ginnel_sim_world ginnel_crypto_memo)
 
 # TCP through a tunnel with link repair, over lossy links.
-ginnel_module(sim_links
+ginnel_module(sim_links NODE
   SOURCES world/link_trace.cc links/link_experiment.cc links/lossy_link.cc links/node_tunnel.cc
     links/schedule.cc links/score.cc links/tcp_flow.cc links/tunnel.cc
   DEPS ginnel::sim_nodes ginnel::congestion ginnel::tunnel_arq
   TESTS links/links_test.cc)
-ginnel_test(sim_triangle_test SOURCES links/triangle_test.cc DEPS ginnel::sim_links)
-ginnel_test(sim_measurement_test SOURCES links/measurement_test.cc DEPS ginnel::sim_links)
-ginnel_test(sim_uplink_test SOURCES links/hub_paths_test.cc links/uplink_test.cc
+ginnel_test(sim_triangle_test NODE SOURCES links/triangle_test.cc DEPS ginnel::sim_links)
+ginnel_test(sim_measurement_test NODE SOURCES links/measurement_test.cc DEPS ginnel::sim_links)
+ginnel_test(sim_uplink_test NODE SOURCES links/hub_paths_test.cc links/uplink_test.cc
   DEPS ginnel::sim_nodes)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)
@@ -98,7 +100,7 @@ target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes
 add_executable(ginnel-sim-compare compare/experiment.cc compare/ginnel_sim_compare.cc
   compare/scenario.cc)
 target_link_libraries(ginnel-sim-compare PRIVATE ginnel_sim_links)
-ginnel_compile_as(hot ginnel-sim-compare)
+ginnel_compile_as(hot ginnel-sim-compare NODE)
 add_test(NAME compare_named COMMAND ginnel-sim-compare --named --seeds=2)
 add_test(NAME compare_random COMMAND ginnel-sim-compare --seeds=4)
 # The hub handshakes first after a restart.
@@ -110,7 +112,7 @@ set_tests_properties(compare_named compare_random compare_blocked_restart
 add_executable(ginnel-sim-scorecard compare/ginnel_sim_scorecard.cc compare/uplink_experiment.cc
   compare/uplink_scenario.cc)
 target_link_libraries(ginnel-sim-scorecard PRIVATE ginnel_sim_links)
-ginnel_compile_as(hot ginnel-sim-scorecard)
+ginnel_compile_as(hot ginnel-sim-scorecard NODE)
 foreach(name camera game quic-camera housemate eight-uploads crowded lossy-quic bloated-quic flood)
   add_test(NAME scorecard_${name} COMMAND ginnel-sim-scorecard --transport --named=${name})
   set_tests_properties(scorecard_${name} PROPERTIES LABELS sim TIMEOUT 300)
@@ -129,10 +131,10 @@ add_test(NAME chaos COMMAND ginnel-sim --seed=1 --seeds=10 --minutes=2 --faults=
 add_test(NAME chaos_relayed_hub_restart COMMAND ginnel-sim --seed=0x6b --minutes=2 --faults=4)
 set_tests_properties(chaos chaos_relayed_hub_restart PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
 
-foreach(program ginnel-sim ginnel-sim-election ginnel-sim-gossip ginnel-sim-links ginnel-sim-mesh
-                ginnel-sim-nat)
-  ginnel_compile_as(cold ${program})
+foreach(program ginnel-sim ginnel-sim-election ginnel-sim-links ginnel-sim-mesh ginnel-sim-nat)
+  ginnel_compile_as(cold ${program} NODE)
 endforeach()
+ginnel_compile_as(cold ginnel-sim-gossip)
 
 # Start the longest tests first.
 if(TEST sim_links_test)

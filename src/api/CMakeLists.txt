@@ -1,7 +1,7 @@
 add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
-ginnel_module(broker
+ginnel_module(broker NODE
   SOURCES broker/broker.cc broker/consumer_credit.cc
     broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
     broker/endpoints.cc broker/endpoints_parse.cc
@@ -9,7 +9,7 @@ ginnel_module(broker
   DEPS ginnel::base ginnel_node)
 
 # The public Node, independent of how it is driven. Sans-I/O.
-ginnel_module(api
+ginnel_module(api NODE
   SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc library_hints.cc
     local_metadata.cc lock.cc node.cc node_impl.cc
     message.cc metadata.cc stream.cc client/call_table.cc client/caller.cc client/client.cc
@@ -28,7 +28,7 @@ else()
     daemon_client/daemon_client.cc daemon_client/rpc_client.cc)
   set(platform_tests embedded/library_linux_test.cc)
 endif()
-ginnel_module(backends COLD
+ginnel_module(backends COLD NODE
   SOURCES ${platform_sources}
     daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc

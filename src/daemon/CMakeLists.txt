@@ -1,6 +1,6 @@
 add_subdirectory(gateway)
 
-ginnel_module(daemon COLD
+ginnel_module(daemon COLD NODE
   SOURCES control_socket.cc daemon.cc heap_trim.cc kill_switch.cc
     node_cluster.cc node_events.cc node_web_ui.cc network_planner.cc route_coverage.cc
     recovery_traffic.cc run_daemon.cc undelivered_log.cc wait_reason.cc

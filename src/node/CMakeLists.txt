@@ -3,7 +3,7 @@ add_compile_options(${GINNEL_NON_PARSER_FLAGS})
 # Each module depends only on those below it.
 
 # Assembles the components, and dispatches packets and timers to them.
-ginnel_module(node
+ginnel_module(node NODE
   SOURCES forwarding_control.cc forwarding_threads.cc lookups.cc node.cc node_state.cc
     client_dns.cc peer_resolver.cc persistent_state.cc reachability.cc receive.cc timers.cc
     session/admission_control.cc session/authorization.cc session/backlog.cc
@@ -14,14 +14,14 @@ ginnel_module(node
   DEPS ginnel_node_admin ginnel_node_gossip)
 
 # The commands that sign records.
-ginnel_module(node_admin COLD
+ginnel_module(node_admin COLD NODE
   SOURCES admin/admin_keys.cc admin/admin_signer.cc admin/administration.cc admin/invitations.cc
     admin/hub_bindings.cc
     admin/owners.cc admin/policy.cc admin/store_moves.cc admin/votes.cc admin/wg_clients.cc
   DEPS ginnel_node_routing)
 
 # Decides where packets go and which are allowed.
-ginnel_module(node_routing
+ginnel_module(node_routing NODE
   SOURCES acl/acl_enforcer.cc acl/network_rules.cc forwarding/connector.cc
     forwarding/forwarding_table.cc routes/client_routes.cc routes/route_selector.cc
     routes/route_policy.cc
@@ -32,7 +32,7 @@ ginnel_module(node_routing
   DEPS ginnel_node_hubs ginnel_node_messaging)
 
 # Finds peers and paths to them.
-ginnel_module(node_hubs
+ginnel_module(node_hubs NODE
   SOURCES directory/directory_client.cc directory/entry_cache.cc directory/listings.cc
     directory/subscriber_table.cc directory/visibility.cc directory/watch_manager.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
@@ -46,7 +46,7 @@ ginnel_module(node_hubs
   DEPS ginnel_node_coordination)
 
 # State that the whole network agrees on.
-ginnel_module(node_coordination
+ginnel_module(node_coordination NODE
   SOURCES certificate/certificate_manager.cc certificate/deregistration.cc health/health_reports.cc
     kv/kv_client.cc kv/kv_server.cc kv/kv_service.cc master/election_manager.cc
     master/election_records.cc master/external_election.cc master/lock_client.cc
@@ -55,7 +55,7 @@ ginnel_module(node_coordination
   DEPS ginnel_node_messaging)
 
 # Carries messages, streams and repaired packets over a session.
-ginnel_module(node_messaging
+ginnel_module(node_messaging NODE
   SOURCES link/link_repair_manager.cc link/relay_shaper.cc
     messaging/message_receiver.cc messaging/message_sender.cc messaging/messaging.cc
     messaging/jobs.cc
@@ -65,13 +65,13 @@ ginnel_module(node_messaging
   DEPS ginnel_node_core)
 
 # Membership and metadata.
-ginnel_module(node_gossip
+ginnel_module(node_gossip NODE
   SOURCES gossip/cluster.cc gossip/gossip.cc gossip/gossip_authenticator.cc gossip/gossip_join.cc
     gossip/gossip_link.cc gossip/gossip_streams.cc gossip/local_tags.cc gossip/ring.cc
   DEPS ginnel_node_core)
 
 # What all components share.
-ginnel_module(node_core
+ginnel_module(node_core NODE
   SOURCES common/route.cc core/address_pool.cc core/directory.cc core/events.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
     identity/pins.cc identity/trust_store.cc
@@ -93,10 +93,10 @@ if(NOT GINNEL_BUILD_TESTS)
 endif()
 
 # The event loop of the fixtures is optimized, because tests spend much of their time in it.
-ginnel_module(node_testing SOURCES testing/network.cc DEPS ginnel_node GTest::gtest)
+ginnel_module(node_testing NODE SOURCES testing/network.cc DEPS ginnel_node GTest::gtest)
 set(fixtures ginnel_node_testing ginnel_crypto_memo)
 
-ginnel_test(node_test
+ginnel_test(node_test NODE
   SOURCES tests/security/attack_test.cc tests/security/claimed_key_test.cc
     tests/connectivity/burst_test.cc
     tests/connectivity/connection_policy_test.cc tests/hubs/enrollment_error_test.cc
@@ -130,26 +130,26 @@ ginnel_test(node_test
     session_state/peer_timeout_test.cc session_state/session_table_test.cc status/link_map_test.cc
     testing/message_fuzzer.cc wg_clients/wg_client_manager_test.cc
   DEPS ${fixtures})
-ginnel_test(node_health_test SOURCES health/health_reports_test.cc status/sighting_service_test.cc
+ginnel_test(node_health_test NODE SOURCES health/health_reports_test.cc status/sighting_service_test.cc
   DEPS ${fixtures})
-ginnel_test(node_directory_test SOURCES directory/listings_test.cc directory/on_demand_test.cc
+ginnel_test(node_directory_test NODE SOURCES directory/listings_test.cc directory/on_demand_test.cc
   directory/subscribers_test.cc DEPS ${fixtures})
 # Counts signature checks, and measures their CPU time.
-ginnel_test(node_routers_test SOURCES routes/many_routers_test.cc
+ginnel_test(node_routers_test NODE SOURCES routes/many_routers_test.cc
   DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
-ginnel_test(node_reachability_test SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
-ginnel_test(node_without_hubs_test SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
-ginnel_test(node_early_data_test SOURCES tests/messaging/early_data_test.cc DEPS ${fixtures})
-ginnel_test(node_flood_test SOURCES tests/security/flood_test.cc DEPS ${fixtures})
-ginnel_test(node_vectors_test SOURCES tests/vectors_test.cc DEPS ${fixtures})
+ginnel_test(node_reachability_test NODE SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
+ginnel_test(node_without_hubs_test NODE SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
+ginnel_test(node_early_data_test NODE SOURCES tests/messaging/early_data_test.cc DEPS ${fixtures})
+ginnel_test(node_flood_test NODE SOURCES tests/security/flood_test.cc DEPS ${fixtures})
+ginnel_test(node_vectors_test NODE SOURCES tests/vectors_test.cc DEPS ${fixtures})
 # Measures the heap, which would include the memoized results.
-ginnel_test(node_lifecycle_test SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel_node_testing)
+ginnel_test(node_lifecycle_test NODE SOURCES tests/hubs/lifecycle_test.cc DEPS ginnel_node_testing)
 set_source_files_properties(session/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-ginnel_test(node_admin_test SOURCES admin/administration_test.cc admin/adversary_test.cc
+ginnel_test(node_admin_test NODE SOURCES admin/administration_test.cc admin/adversary_test.cc
   admin/compatibility_test.cc admin/hub_bindings_test.cc admin/owners_test.cc admin/policy_test.cc
   admin/wg_clients_test.cc
   DEPS ${fixtures})
 # Measures CPU time, which the memoized results would shorten.
-ginnel_test(node_history_test SOURCES admin/history_test.cc DEPS ginnel_node_testing)
-ginnel_test(node_kv_test SOURCES kv/kv_test.cc DEPS ${fixtures})
+ginnel_test(node_history_test NODE SOURCES admin/history_test.cc DEPS ginnel_node_testing)
+ginnel_test(node_kv_test NODE SOURCES kv/kv_test.cc DEPS ${fixtures})

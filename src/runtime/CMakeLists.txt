@@ -20,7 +20,7 @@ ginnel_module(runtime COLD
   TEST_DEPS ginnel_io_testing)
 
 # Drives a node with real sockets and timers.
-ginnel_module(runtime_engine
+ginnel_module(runtime_engine NODE
   SOURCES outbox.cc engine/engine.cc engine/engine_host.cc engine/state_loader.cc
     engine/engine_tcp.cc engine/forwarded_port.cc engine/host_network.cc
     engine/advertised_endpoints.cc engine/beacon_socket.cc engine/search_sockets.cc

@@ -18,7 +18,7 @@ ginnel_compile_as(test invariant_worker)
 add_executable(invariant_sim programs/invariant/sim_main.cc programs/invariant/sim_process.cc
   programs/invariant/worker.cc)
 target_link_libraries(invariant_sim PRIVATE ginnel_sim_nodes ginnel_outbox ginnel_crypto_memo)
-ginnel_compile_as(node_test invariant_sim)
+ginnel_compile_as(test invariant_sim NODE)
 
 add_library(skewed_clock MODULE programs/skewed_clock.c)
 # It is also preloaded into programs of the system.
@@ -30,12 +30,12 @@ target_compile_options(slow_disk PRIVATE -fno-sanitize=all)
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
   programs/hostile/outsider.cc programs/hostile/seeds.cc)
 target_link_libraries(hostile_flood PRIVATE ginnel_runtime)
-ginnel_compile_as(hot hostile_flood)
+ginnel_compile_as(hot hostile_flood NODE)
 set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 
 add_executable(page_crowd programs/crowd.cc)
 target_link_libraries(page_crowd PRIVATE ginnel_sim_nodes ginnel_daemon ginnel_crypto_memo)
-ginnel_compile_as(node_test page_crowd)
+ginnel_compile_as(test page_crowd NODE)
 
 add_executable(page_large programs/large_ui.cc)
 target_link_libraries(page_large PRIVATE ginnel_daemon)

@@ -1,5 +1,5 @@
 # The status documents of the local API, which both the daemon and embedded nodes serve.
-ginnel_module(status COLD
+ginnel_module(status COLD NODE
   SOURCES documents.cc election_status.cc kv_status.cc level_status.cc peers.cc rate_history.cc recent_warnings.cc
     health.cc responses.cc status_tag.cc subjects.cc traffic_rates.cc
   DEPS ginnel_runtime
