@@ -44,7 +44,7 @@ TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "socket": Test("Socket, MB/s", "socket", 65536, 65536e-6, ("embedded", "attached"))}
 SOCKET_TARGET = 0.7  # of the same system's raw stream
 # (system, rival): the minimum ratio for each test.
-TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.7, "fanout": 1.5},
+TARGETS = {("embedded", "zeromq"): {"64": 2, "1k": 1.4, "64k": 0.8, "fanout": 1.5},
            ("embedded", "nats"): {},
            ("attached", "zeromq"): {"64": 0.4, "1k": 0.4, "64k": 0.4},
            ("attached", "nats"): {},
