@@ -19,6 +19,7 @@ REQUIRED_PROGRAMS = {
     "moving": ["wg", "wireguard-go"],
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
+    "servers-in-several-countries": ["iperf3"],
     "site-behind-a-router": ["curl", "iptables"],
     "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],

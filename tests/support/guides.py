@@ -13,7 +13,8 @@ those of nat.py. The first such site is 203.0.113.10 and has the LAN 192.168.10.
 first host as its hub. On the hosts of `users` (optional), commands do not run as root.
 
 Each host has its own /etc, /run, /var/lib and PID namespace. All hosts share a working directory, so
-tokens and files need no copying. Any block other than these five kinds fails the test:
+tokens and files need no copying, and `$SUPPORT` is the directory of this file. Any block other than
+these five kinds fails the test:
 
     ```console
     alice$ ginnel ping bob -c 1        Must exit with 0.
@@ -182,7 +183,7 @@ class GuideRunner:
         """Returns the process and a function that reads its output so far."""
         log = self.stack.enter_context(tempfile.TemporaryFile())
         environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/mnt/home",
-                       "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1",
+                       "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1", "SUPPORT": os.path.dirname(os.path.abspath(__file__)),
                        "PYTHONPATH": os.path.join(os.path.dirname(self.ginnel), "python")}
         process = subprocess.Popen(self._host(step.host).shell(f"cd {self.workdir}; {step.command}"),
                                    env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
