@@ -11,63 +11,73 @@ markdown_extensions:
       permalink: true
 nav:
   - index.md
+  - Start here:
+      - how-it-works.md
+      - guides/install.md
+      - guides/two-hosts.md
   - Tutorials:
       - tutorials/servers-in-several-countries.md
       - tutorials/small-company.md
       - tutorials/service.md
-  - Guides:
-      - guides/install.md
-      - guides/two-hosts.md
+  - Connect services and devices:
       - guides/ssh-and-a-database.md
       - guides/site-behind-a-router.md
-      - guides/dns.md
+      - guides/exit-node.md
       - guides/wireguard-clients.md
-      - guides/administration.md
-      - guides/admin-keys.md
-      - guides/people.md
-      - guides/fleets.md
-      - guides/upgrading.md
-      - guides/runbooks.md
-      - guides/access-rules.md
-      - guides/several-hubs.md
-      - guides/locks.md
+      - guides/dns.md
+  - Work on difficult hosts and links:
       - guides/no-root.md
+      - guides/container.md
       - guides/no-udp.md
       - guides/bad-link.md
-      - guides/relays.md
       - guides/uplinks.md
-      - guides/container.md
+  - Control who has access:
+      - guides/administration.md
+      - guides/people.md
+      - guides/fleets.md
+      - guides/access-rules.md
+      - guides/admin-keys.md
+  - Keep a network running:
+      - guides/several-hubs.md
       - guides/monitoring.md
+      - guides/upgrading.md
+      - guides/kv-operations.md
+      - guides/runbooks.md
       - guides/troubleshooting.md
-      - guides/moving.md
+  - Write applications:
       - guides/messages.md
       - guides/library.md
       - guides/sockets.md
       - guides/go.md
-      - guides/testing.md
-      - guides/kv.md
-      - guides/kv-operations.md
       - guides/durable-send.md
+      - guides/kv.md
+      - guides/locks.md
       - guides/gossip.md
-  - Reference:
+      - guides/testing.md
+  - Reference for operators:
+      - reference/limits.md
       - reference/cli.md
       - reference/configuration.md
       - reference/errors.md
-      - C++ API: reference/api/annotated.html
-      - C API: reference/api/ginnel__c_8h.html
-      - reference/python.md
-      - reference/library.md
-      - reference/stores.md
-      - reference/gossip.md
-      - reference/local-api.md
       - reference/policy.md
       - reference/administration.md
       - reference/hubs.md
+      - reference/connectivity.md
+      - reference/routing.md
+      - reference/names.md
       - reference/metrics.md
+      - reference/platforms.md
       - reference/compatibility.md
-      - reference/limits.md
-      - protocol.md
       - glossary.md
+  - Reference for programmers:
+      - reference/library.md
+      - C++ API: reference/api/annotated.html
+      - C API: reference/api/ginnel__c_8h.html
+      - reference/python.md
+      - reference/stores.md
+      - reference/gossip.md
+      - reference/local-api.md
+      - protocol.md
   - Design:
       - ARCHITECTURE.md
       - design/authority.md

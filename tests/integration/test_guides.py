@@ -1,4 +1,4 @@
-"""Runs the commands in docs/guides and docs/tutorials. support/guides.py describes the format."""
+"""Runs the commands in the guides, tutorials and reference pages. support/guides.py describes the format."""
 import os
 import re
 import subprocess
@@ -16,20 +16,19 @@ REQUIRED_PROGRAMS = {
     "bad-link": ["iperf3"],
     "gossip": ["serf"],
     "monitoring": ["curl"],
-    "moving": ["wg", "wireguard-go"],
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
+    "routing": ["iptables"],
     "servers-in-several-countries": ["iperf3"],
-    "site-behind-a-router": ["curl", "iptables"],
     "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],
-    "ssh-and-a-database": ["ssh", "dropbear", "redis-cli"],
+    "ssh-and-a-database": ["curl", "ssh", "dropbear", "redis-cli"],
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide or tutorial must define a lab and contain runnable blocks.
 NOT_RUNNABLE = {"container", "durable-send", "go", "install", "library", "testing"}
-PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md"),
-                SOURCE_DIR / "docs/reference/policy.md"])
+PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md")])
+PAGES += [SOURCE_DIR / f"docs/reference/{name}.md" for name in ("connectivity", "policy", "routing")]
 GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
           for path in PAGES if path.stem not in NOT_RUNNABLE]
 

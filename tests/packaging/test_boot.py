@@ -272,7 +272,7 @@ bob$ ! {{ ip rule; ip -6 rule; }} | grep -v -e '^0:' -e '^3276[67]:'
 {CLEAR_CAPTURE}
 {PROBES_LEAK}
 """
-# The saved kill switch still blocks, until it is deleted as docs/guides/site-behind-a-router.md says.
+# The saved kill switch still blocks, until it is deleted as docs/reference/routing.md says.
 AFTER_PURGE = f"""
 {HAS_HOST_RULES}
 {NETWORK_IS_UP}

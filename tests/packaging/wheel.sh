@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
-tag=manylinux_2_34_$(uname -m) # as promised in docs/guides/install.md
+tag=manylinux_2_34_$(uname -m) # as promised in docs/reference/platforms.md
 [[ $wheel == *-$tag.whl ]] || { echo "FAILED: the platform tag is not $tag" && exit 1; }
 auditwheel show "$wheel" | tee "$work/report"
 tr '\n' ' ' <"$work/report" | grep -qF "is consistent with the following platform tag: \"$tag\""
