@@ -100,8 +100,10 @@ std::size_t PathManager::answer_probe(Instant now, Session& session, const wireg
       path::MeasureAck{measure->sequence, config_.prefer, traffic_of(now, session)}, response);
 }
 
-// As in QUIC (RFC 9000 section 9.3), any packet but a probe shows the peer's new address. Packets
-// on a relayed and a direct path overtake each other, so moves between those wait for a heartbeat.
+// As in QUIC (RFC 9000 section 9.3), any packet but a probe shows the peer's new address. Unlike
+// there, the address is not validated, so a copy that overtakes its original moves the session too.
+// Packets on a relayed and a direct path overtake each other, so moves between those wait for a
+// heartbeat.
 void PathManager::follow_source(Instant now, Session& session, const wireguard::Route& from) {
   if (has_agent(session) || session.route == from) return;
   const bool is_relayed = is_relay_path(from.path);
