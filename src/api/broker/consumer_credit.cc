@@ -12,7 +12,7 @@ namespace {
 
 using NackCode = wire::MessageNack::Code;
 
-// Changes of credit are collected for this time, plus the second for each flow that is examined.
+// Changes of credit are collected for kGrantInterval, plus kGrantIntervalPerFlow for each flow.
 constexpr Nanoseconds kGrantInterval = 5ms;
 constexpr Nanoseconds kGrantIntervalPerFlow = 20us;
 // A program is frozen if it has not answered a probe after this many reporting intervals.
@@ -104,7 +104,8 @@ void Distributor::forget_job(Instant now, ClientId client, std::uint64_t deliver
   grant_soon(now);
 }
 
-// Gives the job back to its producer. Its slot stays occupied until the program settles it.
+// Fails the attempt, although its handler may still be running. Its slot stays occupied until the
+// program settles it.
 void Distributor::abandon_job(Instant now, ClientId client, std::uint64_t delivery, NackCode code) {
   const OpenDelivery& held = clients_.at(client).deliveries.at(delivery);
   OpenParcel& open = *held.open;
