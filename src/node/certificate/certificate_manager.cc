@@ -12,7 +12,8 @@ constexpr Nanoseconds kRenewRetry = 60s;
 constexpr Nanoseconds kNoHubRetry = 2s;
 // Debounces rejections of the same address by several hubs.
 constexpr Nanoseconds kReallocationInterval = 2s;
-// How long after its enrollment a node accepts that it has lost a conflict.
+// How long a node still accepts that it has lost a conflict, after its contestable period or its
+// token has expired. It may have been offline when its hub decided that.
 constexpr Nanoseconds kConflictMemory = 14 * 24h;
 // How long after its enrollment an ephemeral node lets its hub remove a suffix.
 constexpr Nanoseconds kSuffixRemovalWindow = 10min;

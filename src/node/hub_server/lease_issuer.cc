@@ -414,7 +414,7 @@ std::optional<Membership> LeaseIssuer::extend(Instant now, const Membership& bas
     case Renewal::kConfirmed: records::rest_on_confirmation(lease, base.id()); break;
     case Renewal::kUnbacked:
       // This lease grants nothing, so the node keeps `base`. It only shows the admins that the node
-      // is running, or a stolen hub could get it retired by naming a false sponsor.
+      // is running, or a stolen hub could get it a tombstone by naming a false sponsor.
       records::rest_on_confirmation(lease, base.id());
       if (!own || own->not_after() <= wall(now)) sign(now, lease);
       return base;
@@ -461,9 +461,9 @@ void LeaseIssuer::handle_admitted(Instant now, const Membership& presented) {
   if (has_moved || needs_sign_of_life(now, presented, own)) extend(now, presented);
 }
 
-// Admins retire a node that has had no lease for a year. A node can renew at one hub all that time,
-// and a thief on that hub could replace its leases with expired ones. Each hub that sees the node
-// therefore keeps a lease of its own.
+// Admins sign a tombstone for a node that has had no lease for a year. A node can renew at one hub
+// all that time, and a thief on that hub could replace its leases with expired ones. Each hub that
+// sees the node therefore keeps a lease of its own.
 bool LeaseIssuer::needs_sign_of_life(Instant now, const Membership& presented,
                                      const std::optional<Membership>& own) const {
   if (!is_established_) return false;  // the hub may not have all leases yet

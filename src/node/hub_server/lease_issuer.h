@@ -5,8 +5,8 @@
 //     the enrollment within the token's uses and lifetime. Its other leases depend on a sponsor or
 //     on an admin, so revoking a stolen hub also excludes the nodes that the thief has added.
 //   - Repeating an enrollment does not use the token again.
-//   - It gives a new node no name or address that is pinned to another, unless it replaces that
-//   one.
+//   - It gives a new node no name or address that is pinned to a node other than its
+//     predecessor.
 //   - It takes a name or address from a permanent node only while that is contestable, and only
 //     for a rival from a hub that never leased to the node.
 //

@@ -291,7 +291,7 @@ struct Lease {
   bool has_suffix = false;  // the name was taken; see with_suffix()
   std::uint64_t enrolled_at = 0;
   std::uint64_t expiry = 0;
-  // Until then, the name and address yield to an earlier enrollment at another hub.
+  // Until then, the name and address can be lost to a concurrent enrollment at another hub.
   std::uint64_t contestable_until = 0;
   // Set if the signer did not see the enrollment within the invitation's uses and lifetime, and
   // relies on another hub or on an admin instead. See Basis in certificate.h.
