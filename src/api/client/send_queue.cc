@@ -193,17 +193,19 @@ std::uint64_t SendQueue::connection() const {
   return connection_;
 }
 
-// The pool has a timeout for as long as the attempts below continue.
-void SendQueue::trim_pool_when_idle() {
-  if (!pool_->is_active() || pool_->next_timeout()) return;
-  executor_->retry(kWaitMax, {}, [pool = pool_, executor = executor_.get()](bool is_last) {
-    pool->trim(executor->now());
-    return is_last || !pool->next_timeout();
+void SendQueue::trim_pool() {
+  if (!pool_->is_active()) return;
+  pool_->trim(executor_->now());
+  const auto due = pool_->next_timeout();
+  if (!due || trim_timer_) return;
+  trim_timer_.emplace(executor_, *due, [this] {
+    trim_timer_.reset();
+    trim_pool();
   });
 }
 
 std::vector<broker::Command> SendQueue::take() {
-  trim_pool_when_idle();
+  trim_pool();
   const Guard lock(mutex_);
   is_awake_ = false;
   sealed_ = last_call_;

@@ -111,11 +111,12 @@ class SendQueue {
   void release(Windows::iterator window, std::size_t cost);
   void unblock(Guard& lock);
   void wake(Guard& lock);
-  void trim_pool_when_idle();
+  void trim_pool();
 
   const std::shared_ptr<Executor> executor_;
   const Executor::Task transmit_;
   const std::shared_ptr<MessagePool> pool_ = std::make_shared<MessagePool>();
+  std::optional<Executor::Timer> trim_timer_;  // I/O thread only
   ListenerList<broker::Undelivered, ConstBytes> undelivered_;
   ListenerList<Id, std::string> writable_;
 
