@@ -21,7 +21,7 @@ class WorldExecutor final : public api::InlineExecutor {
   bool call(const Task& task) override {
     if (!is_open()) return false;
     task();
-    post([] {});
+    if (!is_checking()) post([] {});
     return true;
   }
 
@@ -68,6 +68,7 @@ void WorldDriver::start(EventHandler handler) {
   host().on_event([this, handler = std::move(handler)](Instant now, const node::Event& event) {
     if (!closed_) handler(*host().node(), now, event);
   });
+  host().on_drained([executor = executor_] { executor->end_turn(); });
 }
 
 bool WorldDriver::with_core(const Work& work) {

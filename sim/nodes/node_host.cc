@@ -251,6 +251,7 @@ void NodeHost::drain(const Clock& clock, SendBatch& batch) {
       more = true;
     }
   }
+  if (on_drained_) on_drained_();
   next_ = node_->next_timeout();
   if (!dataplane_) return;
   dataplane_->publish(clock.now);

@@ -50,6 +50,9 @@ class NodeHost final : public Host {
 
   // Sets the handler for all events except StoreRequest. It may call the node, but not the World.
   void on_event(EventHandler handler) { on_event_ = std::move(handler); }
+  // Sets a task to run whenever the node's events have been delivered, as they are after every
+  // input. It may call the node, but not the World.
+  void on_drained(std::function<void()> task) { on_drained_ = std::move(task); }
   // Observes every outgoing datagram.
   void on_datagram(DatagramHandler handler) { on_datagram_ = std::move(handler); }
   // The world has no TCP, so the core's datagrams for a connection go to this handler instead.
@@ -107,6 +110,7 @@ class NodeHost final : public Host {
   NodeSetup setup_;
   Id id_;
   EventHandler on_event_;
+  std::function<void()> on_drained_;
   DatagramHandler on_datagram_;
   CommandHandler on_command_;
   TcpHandler on_tcp_;

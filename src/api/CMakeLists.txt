@@ -17,7 +17,7 @@ ginnel_module(api NODE
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
   DEPS ginnel_broker
-  TESTS api_test.cc library_hints_test.cc client/load_shedder_test.cc)
+  TESTS api_test.cc library_hints_test.cc client/load_shedder_test.cc client/wakeup_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 if(WIN32)
@@ -33,7 +33,8 @@ ginnel_module(backends COLD NODE
     daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
   DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
-ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test.cc ${platform_tests}
+ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test.cc
+  embedded/loop_executor_test.cc ${platform_tests}
   DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD

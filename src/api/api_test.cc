@@ -40,7 +40,7 @@ struct DriverState final : InlineExecutor {
   void wake_handlers() override {}
   void set_alarm(Instant) override {}
   bool step(Nanoseconds max_wait) override {
-    advance(max_wait);
+    advance(std::min<Nanoseconds>(max_wait, 50ms));  // the core's timers fire only in advance()
     return true;
   }
 
@@ -49,12 +49,13 @@ struct DriverState final : InlineExecutor {
     NullOutbox outbox;
     for (bool more = true; more || !posted.empty();) {
       more = !is_idle() && !in_handler();
-      run_handlers();
+      if (more) run_handlers();
       for (const Task& task : std::exchange(posted, {})) task();
       (void)drain(*core, time, outbox, [&](const node::Event& event) {
         handler(*core, time, event);
         more = true;
       });
+      end_turn();
     }
     draining = false;
   }

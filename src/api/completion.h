@@ -108,6 +108,9 @@ ResultCallback<From> discarding_value(ResultCallback<void> done) {
   return converting<From>(std::move(done), [](const From&) { return Result<void, Error>(); });
 }
 
+// The pause before asking the Broker or the daemon again, where neither announces the change.
+inline constexpr Nanoseconds kRepeatInterval = 50ms;
+
 // Repeats `attempt` while it fails with an error that `is_transient`. After `deadline`, that error
 // is the result, since it names the cause.
 template <class T>
@@ -117,7 +120,7 @@ void repeat(const std::shared_ptr<Executor>& executor, Instant deadline, bool (*
   attempt([=](Result<T, Error> result) {
     const Nanoseconds left = deadline - executor->now();
     if (result || !is_transient(result.error().code) || left <= 0ns) return done(std::move(result));
-    executor->retry(std::min(left, kConditionPollInterval), token, [=](bool is_due) {
+    executor->retry(std::min(left, kRepeatInterval), token, [=](bool is_due) {
       if (is_due) repeat(executor, deadline, is_transient, attempt, done, token);
       return is_due;
     });

@@ -57,20 +57,27 @@ std::optional<Instant> Executor::run_due_timers(Instant time) {
 void Executor::retry(Nanoseconds timeout, const CancelToken& token,
                      std::function<bool(bool)> attempt) {
   if (is_forked() || attempt(timeout <= 0ns)) return;
+  add_retry(timeout, token, std::move(attempt));
+}
+
+std::uint64_t Executor::add_retry(Nanoseconds timeout, const CancelToken& token,
+                                  std::function<bool(bool)> attempt) {
   const auto entry = std::make_shared<Retry>(Retry{deadline_after(timeout), std::move(attempt)});
   std::unique_lock lock(retries_mutex_);
   const std::uint64_t id = ++last_id_;
-  if (is_finished_ || (token && !token->on_cancel([this, id] { remove_retry(id); }))) return;
+  if (is_finished_ || (token && !token->on_cancel([this, id] { remove_retry(id); }))) return id;
   retries_.emplace(id, entry);
+  has_retries_ = true;
   lock.unlock();
   // Sets the alarm, and covers a change since the first attempt.
-  should_post_retries_ = true;
-  notify();
+  post([this] { run_retries(); });
+  return id;
 }
 
 void Executor::remove_retry(std::uint64_t id) {
   std::unique_lock lock(retries_mutex_);
   const auto removed = retries_.extract(id);
+  has_retries_ = !retries_.empty();
   lock.unlock();
 }
 
@@ -81,26 +88,45 @@ bool Executor::wait_or_stop(const std::stop_token& stop, const Condition& condit
   return wait_until([&] { return stop.stop_requested() || condition(); }, timeout, handlers);
 }
 
-void Executor::notify() {
-  if (should_post_retries_ && should_post_retries_.exchange(false)) post([this] { run_retries(); });
-  wake_waiters();
+void Executor::wait_across_turns(const std::stop_token& stop, const Condition& condition,
+                                 Nanoseconds timeout, Handlers handlers) {
+  if (is_forked() || stop.stop_requested() || timeout <= 0ns || condition()) return;
+  const std::uint64_t id = add_retry(timeout, nullptr, [this, &condition](bool is_last) {
+    if (condition()) notify();
+    return is_last;
+  });
+  wait_or_stop(stop, condition, timeout, handlers);
+  // The I/O thread may be evaluating `condition` now. If call() fails, it has stopped.
+  call([&] { remove_retry(id); });
+}
+
+void Executor::end_turn() {
+  if (has_retries_ && !is_forked()) check_quietly([this] { run_attempts(now()); });
 }
 
 void Executor::run_retries() {
+  const Instant time = now();
+  const std::optional<Instant> next_timer = run_due_timers(time);
+  if (const auto next = earlier(next_timer, run_attempts(time))) set_alarm(*next);
+}
+
+std::optional<Instant> Executor::run_attempts(Instant time) {
   std::unique_lock lock(retries_mutex_);
   const auto retries = retries_;
-  should_post_retries_ = !retries.empty();
   lock.unlock();
-  const Instant time = now();
-  std::optional<Instant> next = run_due_timers(time);
+  std::optional<Instant> next;
+  bool has_ended_any = false;
   for (const auto& [id, entry] : retries) {
     if (entry->attempt(entry->deadline <= time)) {
       remove_retry(id);
+      has_ended_any = true;
     } else {
-      next = earlier(next, std::min(time + kConditionPollInterval, entry->deadline));
+      next = earlier(next, entry->deadline);
     }
   }
-  if (next) set_alarm(*next);
+  // A last attempt may leave output in the core, as a delayed metadata write does.
+  if (has_ended_any) post([] {});
+  return next;
 }
 
 void Executor::dispatch(HandlerQueue::Key key, Task task) {
@@ -110,14 +136,20 @@ void Executor::dispatch(HandlerQueue::Key key, Task task) {
 }
 
 bool Executor::run_handler() {
-  const Task task = is_forked() ? nullptr : queue_.pop(HandlerQueue::State::kIdle);
-  if (task) invoke(task);
+  if (is_forked()) return false;
+  const Task task = queue_.pop(HandlerQueue::State::kIdle);
+  if (task) {
+    invoke(task);
+  } else {
+    recheck();  // is_idle() has become true
+  }
   return task != nullptr;
 }
 
 void Executor::finish_handlers() {
   std::unique_lock lock(retries_mutex_);
   is_finished_ = true;
+  has_retries_ = false;
   auto retries = std::exchange(retries_, {});
   const auto timers = std::exchange(timers_, {});
   lock.unlock();

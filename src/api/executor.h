@@ -1,6 +1,13 @@
 // Decides where a node's I/O and its application handlers run: on two threads
 // (embedded/loop_executor.h), or on the caller's thread (inline_executor.h).
 //
+// No wait checks its condition periodically. One of two events ends it:
+//
+// - The end of a turn of the I/O loop, for retry() and wait_across_turns(). The I/O thread can
+//   therefore change their conditions without telling anyone. Any other thread calls recheck().
+// - notify(), for wait_until() and wait_or_stop(). Their conditions run on the caller's thread
+//   only, which suits a blocked send: it copies its message, and most turns do not concern it.
+//
 // Shared with handles that may outlive the node. After shutdown(), it no longer touches the loop.
 #pragma once
 #include <ginnel/error.h>
@@ -24,8 +31,6 @@ namespace ginnel::api {
 inline constexpr Nanoseconds kHandlerSlice = 1ms;
 // Caps timeouts so that adding them to the clock cannot overflow.
 inline constexpr Nanoseconds kWaitMax = std::chrono::hours(24 * 365);
-// How often a blocked call checks for changes that cause no notify().
-inline constexpr Nanoseconds kConditionPollInterval = 50ms;
 
 inline Error node_closed_error() { return {Errc::kClosed, "the node was closed", ""}; }
 inline Error canceled_error() { return {Errc::kCancelled, "the call was canceled", ""}; }
@@ -98,6 +103,9 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual void run_posted() {}
   // Null in the simulator.
   virtual io::EventLoop* event_loop() { return nullptr; }
+  // Runs the retries. Whatever drives the loop calls this after each turn, once the core's events
+  // have been delivered.
+  void end_turn();
 
   // --- Handler thread
 
@@ -134,17 +142,26 @@ class Executor : public std::enable_shared_from_this<Executor> {
     task();
     return {};
   }
-  // Calls `attempt` until it returns true: now, and then on the I/O thread whenever wait_until()
-  // would check. Its argument is true once `timeout` has passed, and it must then return true.
+  // Calls `attempt` until it returns true: now, and then on the I/O thread after each turn.
+  // Its argument is true once `timeout` has passed, and it must then return true.
   // Cancellation and shutdown() destroy it.
   void retry(Nanoseconds timeout, const CancelToken& token, std::function<bool(bool)> attempt);
-  // Evaluates `condition` on the calling thread. Returns false on timeout or after shutdown().
+  // Causes a turn if there are retries. Call it after changing what one may be waiting for.
+  void recheck() {
+    if (has_retries_) post([] {});
+  }
+  // Evaluates `condition` on the calling thread, now and after each notify(). Returns false on
+  // timeout or after shutdown().
   virtual bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) = 0;
   // Like wait_until(), but also returns true as soon as any thread requests `stop`.
   bool wait_or_stop(const std::stop_token& stop, const Condition& condition, Nanoseconds timeout,
                     Handlers handlers);
-  // Makes retry() and wait_until() check again.
-  void notify();
+  // Like wait_or_stop(), but needs no notify(), because the I/O thread also evaluates `condition`
+  // after each turn. It must therefore be thread-safe.
+  void wait_across_turns(const std::stop_token& stop, const Condition& condition,
+                         Nanoseconds timeout, Handlers handlers);
+  // Makes wait_until() check again. An executor without threads does so after each step anyway.
+  virtual void notify() {}
   // Drives an external loop, or else sleeps until `ready`, for at most `max_wait`. Fails if
   // the node can make no progress.
   virtual Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) = 0;
@@ -160,21 +177,32 @@ class Executor : public std::enable_shared_from_this<Executor> {
  protected:
   // Called when the handler queue is no longer idle.
   virtual void wake_handlers() = 0;
-  // Makes wait_until() evaluate its condition again.
-  virtual void wake_waiters() {}
   // Calls run_retries() on the I/O thread at `time`, instead of at an earlier call's time.
   virtual void set_alarm(Instant time) = 0;
   // Runs the timers that are due and all retries, and sets the alarm.
   void run_retries();
   // Drops the timers and retries, runs the remaining tasks and closes the queue.
   void finish_handlers();
+  // Runs `code`, which evaluates conditions, on the I/O thread. A condition that uses call() to
+  // inspect the core must not cause another turn, or the wait would spin.
+  void check_quietly(const auto& code) {
+    const bool was_checking = std::exchange(is_checking_, true);
+    code();
+    is_checking_ = was_checking;
+  }
+  bool is_checking() const { return is_checking_; }
 
  private:
   struct Retry {
     Instant deadline;
     std::function<bool(bool)> attempt;
   };
+  // Returns its number, for remove_retry().
+  std::uint64_t add_retry(Nanoseconds timeout, const CancelToken& token,
+                          std::function<bool(bool)> attempt);
   void remove_retry(std::uint64_t id);
+  // Returns the earliest deadline of the retries that continue.
+  std::optional<Instant> run_attempts(Instant time);
   // Returns the deadline of the next timer.
   std::optional<Instant> run_due_timers(Instant time);
 
@@ -183,7 +211,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   std::map<std::pair<Instant, std::uint64_t>, Task> timers_;
   std::uint64_t last_id_ = 0;
   bool is_finished_ = false;
-  std::atomic<bool> should_post_retries_{false};  // there are some, and no run is posted
+  std::atomic<bool> has_retries_{false};
+  bool is_checking_ = false;  // I/O thread only
   std::string (*wording_)(const Error&) = nullptr;
   HandlerQueue queue_;
   std::atomic<bool> muted_{false};
@@ -199,7 +228,7 @@ struct Linger {
   Nanoseconds remaining() const { return stop.stop_requested() ? 0ns : deadline - executor.now(); }
   void wait(const Executor::Condition& condition, Nanoseconds timeout,
             Executor::Handlers handlers = Executor::Handlers::kRun) const {
-    executor.wait_or_stop(stop, condition, timeout, handlers);
+    executor.wait_across_turns(stop, condition, timeout, handlers);
   }
 };
 

@@ -1,7 +1,5 @@
 #include "api/inline_executor.h"
 
-#include <algorithm>
-
 namespace ginnel::api {
 
 void InlineExecutor::shutdown() {
@@ -40,17 +38,19 @@ bool InlineExecutor::wait_until(const Condition& condition, Nanoseconds timeout,
   const auto self = shared_from_this();
   if (!is_open()) return false;
   const Instant deadline = deadline_after(timeout);
-  bool satisfied = condition();
+  bool satisfied = false;
+  const auto check = [&] { satisfied = condition(); };
+  check_quietly(check);
   for (Instant time = now(); !satisfied && time < deadline; time = now()) {
-    if (!turn(std::min(deadline - time, kConditionPollInterval), handlers)) return false;
-    satisfied = condition();
+    if (!turn(deadline - time, handlers)) return false;
+    check_quietly(check);
   }
   if (!is_idle()) wake_handlers();  // the steps above may have consumed the wakeup
   return satisfied;
 }
 
 Result<void, Error> InlineExecutor::future_step(const std::future<void>&, Nanoseconds max_wait) {
-  if (turn(std::min(max_wait, kConditionPollInterval), Handlers::kRun)) return {};
+  if (turn(max_wait, Handlers::kRun)) return {};
   if (!is_open()) return Fail(node_closed_error());
   return Fail(
       Error{Errc::kUsage, "a simulated node cannot block inside a handler", "use Future::then()"});

@@ -14,7 +14,6 @@ NodeImpl::NodeImpl(std::unique_ptr<Driver> driver, Nanoseconds linger)
     : Backend(driver->executor(), linger), driver_(std::move(driver)) {
   driver_->start([this](node::Node&, Instant now, const node::Event& event) {
     if (broker_) broker_->handle(now, event);
-    if (std::holds_alternative<node::HubChanged>(event)) executor()->notify();
   });
   driver_->with_core([this](node::Node& core, Instant) {
     set_self({core.self().id, core.self().name, {}, {}});
@@ -69,7 +68,7 @@ void NodeImpl::administer(const AdminRequest& request, AdminDone done, const Can
 
 void NodeImpl::wait_for_rules(Nanoseconds timeout, const std::stop_token& stop) {
   // An external loop's handlers must not run on this thread.
-  executor()->wait_or_stop(
+  executor()->wait_across_turns(
       stop, [&] { return holds(broker::has_access_rules); }, timeout, Executor::Handlers::kHold);
 }
 

@@ -122,8 +122,11 @@ void EventLoop::close_on_fork(std::vector<int> extra_fds) {
   });
 }
 
-void EventLoop::run() {
-  while (!stopped_.load()) run_once();
+void EventLoop::run(const Task& then) {
+  while (!stopped_.load()) {
+    run_once();
+    if (then) then();
+  }
   stopped_.store(false);
 }
 

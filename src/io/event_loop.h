@@ -71,7 +71,8 @@ class EventLoop {
   void close_on_fork(std::vector<int> extra_fds = {});
   bool is_forked() const { return guard_ && guard_->is_forked(); }
 
-  void run();
+  // Runs iterations until stop(). Each is followed by `then`, if there is one.
+  void run(const Task& then = nullptr);
   // Runs one iteration, blocking for at most `max_wait` (rounded up to milliseconds).
   void run_once(std::optional<Nanoseconds> max_wait = std::nullopt);
 

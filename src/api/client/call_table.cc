@@ -49,6 +49,7 @@ std::uint64_t CallTable::add(broker::Call call, Entry entry, const CancelToken& 
       it->second.deadline = executor_->now();
   } else {
     handle(broker::Completed{id, queued.error()});
+    executor_->recheck();  // has_writes() may have seen the entry
   }
   return id;
 }

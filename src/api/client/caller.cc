@@ -19,6 +19,7 @@ bool RemoteCaller::is_canceled() const {
 
 bool RemoteCaller::wait_canceled(Nanoseconds timeout) const {
   if (executor_->is_forked() || timeout <= 0ns) return is_canceled();
+  is_awaited_ = true;
   executor_->wait_until([this] { return state_ != State::kWaiting; },
                         std::min(timeout, remaining()), Executor::Handlers::kHold);
   return has_given_up();
@@ -56,6 +57,7 @@ void RemoteCaller::cancel() {
 void RemoteCaller::finish() {
   State expected = State::kWaiting;
   state_.compare_exchange_strong(expected, remaining() > 0ns ? State::kAnswered : State::kCanceled);
+  if (is_awaited_) executor_->notify();
 }
 
 std::shared_ptr<RemoteCaller> CallerTable::add(std::uint64_t delivery, Instant deadline) {

@@ -53,6 +53,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   Incoming(const ReceiveQueue& queue, broker::Deliver contents)
       : delivery(std::move(contents)),
         arrived_at(queue.executor_->now()),
+        executor_(*queue.executor_),
         out_(queue.out_),
         totals_(queue.totals_) {
     ++totals_->unsettled;
@@ -67,7 +68,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
                               running_time},
                connection_);
     if (slots_) slots_->release();
-    --totals_->unsettled;
+    count_as_settled();
   }
 
   void watch_caller(std::shared_ptr<CallerTable> callers) {
@@ -134,7 +135,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   Result<void, Error> reply(const wire::Reply& reply) {
     auto queued = out_->reply(delivery, connection_, reply);
     is_answered_ = queued.has_value();
-    if (queued) --totals_->unsettled;
+    if (queued) count_as_settled();
     return queued;
   }
 
@@ -144,6 +145,10 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   std::shared_ptr<RemoteCaller> caller;  // of a request
 
  private:
+  // The turn that sends the outcome is not enough, since it may end before the count falls.
+  void count_as_settled() {
+    if (--totals_->unsettled == 0) executor_.recheck();
+  }
   broker::Settle::Outcome outcome() const {
     using Outcome = broker::Settle::Outcome;
     if (forced_outcome_) return *forced_outcome_;
@@ -155,6 +160,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     return delivery.is_call && has_failed_ ? Outcome::kFailed : Outcome::kHandled;
   }
 
+  Executor& executor_;  // kept alive by out_
   const std::shared_ptr<SendQueue> out_;
   const std::shared_ptr<Totals> totals_;
   std::shared_ptr<CallerTable> callers_;

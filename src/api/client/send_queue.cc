@@ -227,9 +227,7 @@ void SendQueue::handle(const broker::Settled& settled) {
     state.replies_queued_at.pop_front();
   }
   release(window, bytes->size() + wire::kParcelOverheadBytes);
-  const bool is_awaited = settled.call <= awaited_;
   unblock(lock);
-  if (is_awaited) executor_->notify();
 }
 
 // Waits for more space than the sender needs, to avoid waking it for every batch. Unlocks.
@@ -278,6 +276,7 @@ void SendQueue::abort(const Error& reason) {
       handle(broker::Undelivered{peer, peer_text, channel, true, reason, batch.bytes});
     handle(broker::Settled{id, peer});
   }
+  executor_->notify();  // a blocked send fails now, even if calls still fill its window
 }
 
 void SendQueue::reopen() {
@@ -285,9 +284,8 @@ void SendQueue::reopen() {
   if (error_ && error_->code != Errc::kClosed) error_.reset();
 }
 
-SendQueue::Mark SendQueue::mark() {
+SendQueue::Mark SendQueue::mark() const {
   const Guard lock(mutex_);
-  awaited_ = last_call_;
   return {last_call_, flushed_failures_};
 }
 

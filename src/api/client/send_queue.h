@@ -52,7 +52,7 @@ class SendQueue {
     std::uint64_t last_call = 0;
     std::size_t known_failures = 0;
   };
-  Mark mark();
+  Mark mark() const;
   // Returns true once the batches that were queued at `mark` are settled.
   bool is_settled(const Mark& mark) const;
   // Returns the result of the flush. See Node::flush().
@@ -131,9 +131,8 @@ class SendQueue {
   std::map<std::uint64_t, std::pair<Windows::iterator, std::size_t>> call_costs_;
   std::size_t total_bytes_ = 0;
   std::uint64_t last_call_ = 0;
-  std::uint64_t sealed_ = 0;   // batches up to this call accept no more messages
-  std::uint64_t awaited_ = 0;  // the last call that a flush waits for
-  std::size_t failed_ = 0;     // messages, ever
+  std::uint64_t sealed_ = 0;  // batches up to this call accept no more messages
+  std::size_t failed_ = 0;    // messages, ever
   std::size_t flushed_failures_ = 0;
   std::size_t unreported_ = 0;
   Error last_failure_;

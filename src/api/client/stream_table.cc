@@ -174,6 +174,7 @@ Result<void, Error> StreamTable::finish(State& stream) {
   if (stream.out.error) return Fail(reveal(stream, *stream.out.error));
   if (!std::exchange(stream.out.has_fin, true)) push_write(stream, {});
   signal(stream);
+  executor_->recheck();  // see is_serving()
   return {};
 }
 
@@ -193,7 +194,6 @@ void StreamTable::credit_writes(State& stream, std::uint64_t credit) {
 
 void StreamTable::apply(State& stream, const broker::StreamStatus& status) {
   credit_writes(stream, status.credit);
-  const bool has_progressed = stream.acknowledged != status.acknowledged || status.peer_read;
   stream.acknowledged = status.acknowledged;
   if (status.peer_read) {
     const Error reason =
@@ -209,7 +209,6 @@ void StreamTable::apply(State& stream, const broker::StreamStatus& status) {
     }
   }
   signal(stream);
-  if (has_progressed) executor_->notify();
 }
 
 std::size_t StreamTable::unacknowledged(const State& stream) const {
@@ -260,6 +259,8 @@ Result<std::size_t, Error> StreamTable::read(State& stream, Bytes buffer) {
     stream.read_offset = 0;
   }
   stream.in.bytes += count;
+  if (count > 0 && stream.chunks.empty() && stream.in.has_ended())
+    executor_->recheck();  // see is_serving()
   report_consumed(stream);
   if (count > 0 || buffer.empty()) return count;
   if (stream.in.error) return Fail(reveal(stream, *stream.in.error));
@@ -363,6 +364,7 @@ void StreamTable::close(State& stream, const Error& reason) {
     side->error = reason;
   }
   signal(stream);
+  executor_->recheck();  // see is_serving() and until_settled()
 }
 
 void StreamTable::apply(State& stream, const broker::StreamRemoved& removed) {
@@ -389,7 +391,6 @@ void StreamTable::abort(const Error& reason) {
     signal(*stream);
   }
   is_closed_ |= is_permanent;
-  executor_->notify();
 }
 
 // --- Losses

@@ -38,8 +38,7 @@ Subscription WatchTable::watch_queries(std::string_view pattern,
 }
 
 Request WatchTable::open_query(const broker::IncomingQuery& query) {
-  const auto open = std::make_shared<OpenQuery>();
-  open->deadline = query.deadline;
+  const auto open = std::make_shared<OpenQuery>(executor_, query.deadline);
   prune_queries();
   queries_.push_back(open);
   const auto respond = [executor = executor_, out = out_, connection = out_->connection(),
@@ -48,6 +47,7 @@ Request WatchTable::open_query(const broker::IncomingQuery& query) {
     const bool is_connected = out->connection() == connection;
     out->push(std::move(response), connection);
     open->is_answered = true;
+    executor->recheck();
     if (!is_connected)
       return Fail(Error{Errc::kClosed, "the node that got the query has stopped", ""});
     return {};
@@ -65,6 +65,10 @@ void WatchTable::prune_queries() {
 void WatchTable::withdraw_queries() {
   const std::lock_guard lock(mutex_);
   accepts_queries_ = false;
+  // Closing waits for has_open_queries() to become false, so a turn must follow each deadline.
+  for (const auto& weak : queries_) {
+    if (const auto query = weak.lock()) query->expiry.emplace(executor_, query->deadline, [] {});
+  }
 }
 
 bool WatchTable::has_open_queries() {

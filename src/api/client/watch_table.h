@@ -48,8 +48,14 @@ class WatchTable : public std::enable_shared_from_this<WatchTable> {
 
   // Owned by the copies of its Request.
   struct OpenQuery {
-    Instant deadline;
+    OpenQuery(std::shared_ptr<Executor> owner, Instant end)
+        : executor(std::move(owner)), deadline(end) {}
+    ~OpenQuery() { executor->recheck(); }
+
+    const std::shared_ptr<Executor> executor;
+    const Instant deadline;
     std::atomic<bool> is_answered = false;
+    std::optional<Executor::Timer> expiry;  // set by withdraw_queries()
   };
 
   // These two need the mutex.

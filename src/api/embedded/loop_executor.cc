@@ -141,9 +141,12 @@ class ThreadedExecutor : public Executor {
       const std::uint64_t seen = changes_.count();
       if (condition()) return true;
       if (finished_ || now() >= deadline) break;
-      changes_.wait_for_change(seen, std::min(deadline - now(), kConditionPollInterval));
+      changes_.wait_for_change(seen, deadline - now());
     }
     return false;
+  }
+  void notify() override {
+    if (!is_forked()) changes_.signal();
   }
   Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) override {
     if (is_forked() || finished_) return Fail(node_closed_error());
@@ -161,13 +164,10 @@ class ThreadedExecutor : public Executor {
 
  protected:
   void wake_handlers() override { work_.signal(); }
-  void wake_waiters() override {
-    if (!is_forked()) changes_.signal();
-  }
   void set_alarm(Instant time) override { events_.set(alarm_, time); }
   void run_io() {
     io_id_ = std::this_thread::get_id();
-    events_.run();
+    events_.run([this] { end_turn(); });
     if (is_forked()) return;  // a handler on this thread called fork(), and this is the child
     handle_.detach();
     io_id_ = std::thread::id();
@@ -235,7 +235,7 @@ class PolledExecutor final : public InlineExecutor {
 
   void shutdown() override {
     poller_ = std::thread::id();
-    events_.run();
+    events_.run([this] { end_turn(); });
     handle_.detach();
     InlineExecutor::shutdown();
   }
@@ -251,7 +251,7 @@ class PolledExecutor final : public InlineExecutor {
     const std::thread::id poller = poller_.exchange(std::thread::id());
     task();
     poller_ = poller;
-    if (is_waiting_) return true;
+    if (is_checking()) return true;
     has_work_ = true;  // the next step transmits the task's output
     handle_.wake();
     return true;
@@ -260,16 +260,6 @@ class PolledExecutor final : public InlineExecutor {
     if (poller_.load() != std::this_thread::get_id() || !is_open()) return;
     step(0ns);
     if (!is_idle()) wake_handlers();  // the step may have consumed the wakeup
-  }
-  bool wait_until(const Condition& condition, Nanoseconds timeout, Handlers handlers) override {
-    // A condition that inspects the core must not wake the loop, or the wait would spin.
-    const auto quietly = [&] {
-      is_waiting_ = true;
-      const bool satisfied = condition();
-      is_waiting_ = false;
-      return satisfied;
-    };
-    return InlineExecutor::wait_until(quietly, timeout, handlers);
   }
   void stop() override {
     InlineExecutor::stop();
@@ -302,6 +292,7 @@ class PolledExecutor final : public InlineExecutor {
     has_work_ = false;
     poller_ = std::thread::id();
     events_.run_once(max_wait);
+    end_turn();
     events_.arm_timer();
     poller_ = std::this_thread::get_id();
     return true;
@@ -313,7 +304,6 @@ class PolledExecutor final : public InlineExecutor {
   std::atomic<bool> has_work_{true};
   // The thread that made the last step. Unset while I/O code runs, which is not reentrant.
   std::atomic<std::thread::id> poller_{};
-  bool is_waiting_ = false;
 };
 
 }  // namespace

@@ -202,7 +202,6 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
                           query->deadline, query->response_bytes_max});
   }
   if (watchers_.handle(event)) notify_watchers();
-  executor_->notify();
 }
 
 void MemberlistImpl::handle(const swim::Event& event) {

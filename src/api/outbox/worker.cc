@@ -163,7 +163,7 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
     publish(storage, scheduler, input.next_sequence);
     for (const Executor::Task& complete : completions) complete();
     for (std::size_t i = 0; i < results.size(); ++i) input.callbacks[i](std::move(results[i]));
-    executor_->notify();
+    executor_->recheck();
     if (has_external_loop_) executor_->post([] {});  // an external loop waits in epoll
   }
 }

@@ -24,6 +24,10 @@ class SimDriver final : public api::Driver {
       if (gossip && std::holds_alternative<swim::LeaveCompleted>(gossip->event)) has_left_ = true;
       handler(*host_.node(), now, event);
     });
+    host_.on_drained([this] {
+      process_.end_turn();
+      process_.notify();  // ends the fiber's step
+    });
   }
   bool with_core(const Work& work) override {
     return process_.call([&] { work(*host_.node(), process_.now()); });
@@ -37,6 +41,7 @@ class SimDriver final : public api::Driver {
       process_.sleep(linger);
     }
     host_.on_event(nullptr);
+    host_.on_drained(nullptr);
     process_.shutdown();
   }
 
@@ -83,6 +88,7 @@ void SimProcess::push_command(std::string line) {
 void SimProcess::kill() {
   if (!std::exchange(is_alive_, false)) return;
   world_.host<sim::NodeHost>(machine_).on_event(nullptr);
+  world_.host<sim::NodeHost>(machine_).on_drained(nullptr);
   world_.crash(machine_);
 }
 
@@ -97,7 +103,7 @@ void SimProcess::post(Task task) {
 bool SimProcess::call(const Task& task) {
   if (!is_alive_ || !is_open()) return false;
   task();
-  post([] {});  // drains the node's output
+  if (!is_checking()) post([] {});  // drains the node's output
   return true;
 }
 

@@ -28,14 +28,14 @@ class SimProcess final : public api::InlineExecutor, public Environment {
   Instant now() const override { return world_.now(); }
   void post(Task task) override;
   bool call(const Task& task) override;
+  void notify() override { wake_at(now()); }
 
   void sleep(Nanoseconds duration) override;
   void run_after(Nanoseconds delay, Task task) override;
   void record(const std::string& event) override;
 
  private:
-  void wake_handlers() override { wake_waiters(); }
-  void wake_waiters() override { wake_at(now()); }
+  void wake_handlers() override { notify(); }
   void set_alarm(Instant time) override;
   bool step(Nanoseconds max_wait) override;
   void wake_at(Instant time);

@@ -1,0 +1,49 @@
+// The loop has no descriptors or timers here, so a lost wakeup blocks until the test's timeout.
+#include "api/embedded/loop_executor.h"
+
+#include <gtest/gtest.h>
+
+#include <thread>
+
+namespace ginnel::api {
+namespace {
+
+class LoopExecutorTest : public ::testing::TestWithParam<Loop> {
+ protected:
+  LoopExecutorTest() { executor_->start(); }
+  ~LoopExecutorTest() override {
+    events_->stop();
+    executor_->shutdown();
+  }
+  void wait(const Executor::Condition& condition) {
+    executor_->wait_across_turns({}, condition, kWaitMax, Executor::Handlers::kRun);
+  }
+
+  const std::unique_ptr<io::EventLoop> events_ = io::EventLoop::make().value();
+  const std::shared_ptr<Executor> executor_ = make_executor(*events_, GetParam());
+};
+
+TEST_P(LoopExecutorTest, RetryRunsAfterEachTurn) {
+  std::atomic<int> attempts = 0;
+  executor_->retry(kWaitMax, nullptr, [&](bool) {
+    if (++attempts == 10) return true;
+    events_->wake();
+    return false;
+  });
+  wait([&] { return attempts == 10; });
+}
+
+TEST_P(LoopExecutorTest, WaitEndsWhenTheHandlersAreIdle) {
+  for (int i = 0; i < 100; ++i) {
+    executor_->dispatch(this, [] { std::this_thread::yield(); });
+    wait([this] { return executor_->is_idle(); });
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(, LoopExecutorTest, ::testing::Values(Loop::kManaged, Loop::kExternal),
+                         [](const auto& loop) {
+                           return loop.param == Loop::kManaged ? "Managed" : "External";
+                         });
+
+}  // namespace
+}  // namespace ginnel::api
