@@ -74,8 +74,9 @@ bool BypassPolicy::overrules(IpMode::Reason reason) const {
   switch (reason) {
     case IpMode::kLoss:
     case IpMode::kPrecaution: return true;
-    // A saturated thread looks like a saturated link. But a slow link costs the thread little and
-    // has the longest queue, and a fast download says nothing about the uplink.
+    // A saturated thread delays packets as a full link does, and so gives this reason by itself. A
+    // slow link keeps it, because it has the longest queue and costs the thread little. Speed alone
+    // does not overrule it either: it may be that of a download, while the uplink is full.
     case IpMode::kSaturated:
       return aside_->cause == Cause::kLoad && smoothed_sent_ >= kBypass.lossy_rate_min;
     case IpMode::kHubRate: break;  // known, and not a prediction

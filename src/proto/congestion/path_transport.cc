@@ -125,7 +125,7 @@ std::optional<Instant> PathTransport::next_ack() const {
 void PathTransport::restart() {
   controller_ = std::make_unique<Bbr>(std::nullopt, sent_packets_.bytes_in_flight() > 0);
   sent_packets_.declare_all_lost();
-  // The users must retransmit these packets, but the new route did not lose them.
+  // The users must retransmit these packets, but the new path did not lose them.
   (void)sent_packets_.take_new_outcomes();
   pacer_ = {};
   bytes_beyond_cwnd_ = 0;
@@ -137,7 +137,7 @@ void PathTransport::reset_controller() {
   if (sent_packets_.bytes_in_flight() == 0) return restart();
   controller_ = std::make_unique<Bbr>(std::nullopt, /*inherits_queue=*/true);
   // The new address may be a victim's. Treating the change as an outage keeps the probes empty, and
-  // hides the old route's losses from the new controller.
+  // hides the old path's losses from the new controller.
   pto_count_ = kParams.outage_pto_count + 1;
   resume();
 }
