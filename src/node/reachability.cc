@@ -9,7 +9,7 @@ bool is_plain_host(const acl::Principal& principal) {
   return principal.id.is_nil() && principal.name.empty();
 }
 
-// Returns null unless the client's AllowedIPs are on record.
+// Returns null unless the client's AllowedIPs are known from its profile.
 const records::WgProfile* profile_of(const WgClientList::Client& client) {
   const auto* profile = client.profile ? &client.profile->as<records::WgProfile>() : nullptr;
   return profile && !profile->allowed_ips.empty() ? profile : nullptr;

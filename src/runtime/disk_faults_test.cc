@@ -124,7 +124,7 @@ class DiskFaults : public node::NodeTest {
     connect_state_writer();
     node::LocalIdentity first = node::make_identity(Role::kPeer, identity_.network, rng_);
     ASSERT_TRUE(join(hub_->node->admin().invite(wire_.now(), {}).value(), first, "first"));
-    wire_.run(11s, [] { return false; });  // some records are written only every 10 s
+    wire_.run(11s, [] { return false; });  // some rows are written only every 10 s
     ASSERT_GE(records().size(), 8u);
   }
 

@@ -1,4 +1,4 @@
-"""Inspects and damages the records in a node's database. `state_dir` is the node's --dir."""
+"""Inspects and damages the rows in a node's database. `state_dir` is the node's --dir."""
 import contextlib
 import hashlib
 import os
@@ -15,7 +15,7 @@ def _execute(state_dir, statement, *parameters):
 
 
 def read(state_dir, name):
-    """Returns the record's bytes, or None."""
+    """Returns the row's bytes, or None."""
     row = _execute(state_dir, "SELECT value FROM records WHERE name = ?", name)
     return row and row[0]
 
@@ -36,7 +36,7 @@ def schema_version(state_dir):
 
 
 def corrupt(state_dir, name):
-    """Flips one bit of the record."""
+    """Flips one bit of the row."""
     value = bytearray(read(state_dir, name))
     value[len(value) // 2] ^= 1
     _execute(state_dir, "UPDATE records SET value = ? WHERE name = ?", value, name)

@@ -62,7 +62,7 @@ ldns_rdf* new_name(const std::string& text) {
   return allocated(ldns_dname_new_frm_str(text.c_str()));
 }
 
-// An empty `owner` stands for the name in the question. The packet owns the new record.
+// An empty `owner` stands for the name in the question. The packet owns the new DNS record.
 ldns_rr* add_record(ldns_pkt* packet, ldns_pkt_section section, const Query& query,
                     const std::string& owner, ldns_rr_type type) {
   ldns_rr* record = allocated(ldns_rr_new());

@@ -58,7 +58,7 @@ struct Response {
   std::vector<Address> addresses{};
   std::string pointer{};  // PTR
 };
-// Sets TC and omits the records if they exceed the client's UDP limit.
+// Sets TC and omits the DNS records if they exceed the client's UDP limit.
 ByteVector write_response(const Query& query, const Response& response, Transport transport);
 
 // Returns true for SERVFAIL, NOTIMP and REFUSED, after which another resolver may still answer.

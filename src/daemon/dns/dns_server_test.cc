@@ -15,7 +15,7 @@ constexpr Address kDnsLoopback = Address::v4(127, 0, 0, 1);
 constexpr const char* kCorpQuery = "123401000001000000000000016104636f72700000010001";
 constexpr const char* kOwnQuery = "567801000001000000000000016204746573740000010001";
 
-// The server under test has the record b.test, and forwards `corp` to a second server.
+// The server under test has the DNS record b.test, and forwards `corp` to a second server.
 class DnsServerTest : public ::testing::TestWithParam<Transport> {
  protected:
   void SetUp() override {

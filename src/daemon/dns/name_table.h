@@ -1,4 +1,4 @@
-// Everything that this node knows about DNS names: members, custom records, aliases, reverse zones
+// Everything that this node knows about DNS names: members, DNS records, aliases, reverse zones
 // and split domains. Unless noted, names are lowercase and have no trailing dot.
 #pragma once
 #include <set>
@@ -43,10 +43,10 @@ class NameTable {
   // Appends domain() to a name without dots.
   std::string full_name(const std::string& name) const;
   // The domains that the host's resolver must send to us. At kRoutingDomainsMax, the reverse names
-  // of custom records are left out.
+  // of custom DNS records are left out.
   std::vector<std::string> routing_domains() const;
 
-  // Members, records, and the aliases whose target exists. Wildcards appear as "*.DOMAIN".
+  // Members, DNS records, and the aliases whose target exists. Wildcards appear as "*.DOMAIN".
   const Names& names() const { return names_; }
   // The keys of names() that members have chosen for themselves.
   const std::set<std::string>& self_chosen() const { return self_chosen_; }
@@ -54,11 +54,11 @@ class NameTable {
   std::optional<std::string> short_label(const std::string& name) const;
   // Accepts what a user would type: a short or full name in any case. Empty if it is unknown.
   std::vector<Address> addresses(std::string_view name) const;
-  // Returns true if a record or an alias applies to this full name.
+  // Returns true if a DNS record or an alias applies to this full name.
   bool is_from_settings(const std::string& name) const;
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
-  // The full names that show whether the host's resolver applies the settings: all records and
+  // The full names that show whether the host's resolver applies the settings: all DNS records and
   // aliases, and optionally one below each split domain and wildcard, which lookup() answers
   // itself.
   Names check_names(bool includes_subdomains) const;

@@ -24,7 +24,7 @@ class SendQueue {
 
   // Above `capacity` bytes, drops the oldest batches of the largest flow.
   void push(Instant now, ConstBytes batch, std::size_t segment_size, std::size_t capacity);
-  // Appends the next batch to `out` as a record. Returns false if there is none.
+  // Appends the next batch to `out` as a TCP record. Returns false if there is none.
   bool pop(Instant now, ByteVector& out);
   std::size_t bytes() const { return bytes_; }  // including overhead
   // Returns the number of datagrams dropped since the last call.

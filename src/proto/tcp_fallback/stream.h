@@ -1,10 +1,10 @@
-// Datagram framing over TCP. Each direction carries a preface followed by records:
+// Datagram framing over TCP. Each direction carries a preface followed by TCP records:
 //
 //   preface   0  "\x89ginnel" 0x01    8  role u8    9  pool id 16
 //   record    0  size u16le    2  segment u16le    4  `size` bytes
 //
-// A record is a batch of `segment`-byte datagrams (the last may be shorter), so a hub can forward
-// it with one system call.
+// A TCP record is a batch of `segment`-byte datagrams (the last may be shorter), so a hub can
+// forward it with one system call.
 #pragma once
 #include <algorithm>
 #include <array>
@@ -32,7 +32,7 @@ ByteVector write_preface(const Preface& preface);
 
 inline constexpr std::size_t kRecordHeaderBytes = 4;
 inline constexpr std::size_t kRecordBytesMax = 0xffff;  // without the header
-// Records with more or smaller datagrams close the connection, since they are cheap to send but
+// TCP records with more or smaller datagrams close the connection, since they are cheap to send but
 // costly to process.
 inline constexpr std::size_t kRecordSegmentsMax = 64;
 inline constexpr std::size_t kSegmentBytesMin = 20;  // a STUN header
@@ -41,14 +41,14 @@ struct Record {
   Bytes bytes;
   std::size_t segment_size = 0;
 
-  // Compatibility with 0.3: it measures TCP with records of filler, which we discard.
+  // Compatibility with 0.3: it measures throughput with TCP records of filler, which we discard.
   bool is_filler() const { return segment_size == 0; }
   bool is_valid() const {
     return is_filler() || (std::min(bytes.size(), segment_size) >= kSegmentBytesMin &&
                            bytes.size() <= kRecordSegmentsMax * segment_size);
   }
 };
-// Consumes the first record of `stream`, or returns nullopt if it is incomplete.
+// Consumes the first TCP record of `stream`, or returns nullopt if it is incomplete.
 std::optional<Record> take_record(Bytes& stream);
 // `bytes` must not exceed kRecordBytesMax.
 void write_record(ConstBytes bytes, std::size_t segment_size, ByteVector& out);

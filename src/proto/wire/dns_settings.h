@@ -15,11 +15,11 @@
 
 namespace ginnel::wire {
 
-// Names are lowercase, without a trailing dot. In records and aliases, a name without dots is
+// Names are lowercase, without a trailing dot. In DNS records and aliases, a name without dots is
 // relative to the network's domain, and "*.DOMAIN" is a wildcard.
 struct DnsSettings {
   static constexpr std::size_t kBytesMax = std::size_t{32} << 10;
-  static constexpr std::size_t kAddressesMax = 32;  // per record
+  static constexpr std::size_t kAddressesMax = 32;  // per DNS record
   static constexpr std::size_t kResolversMax = 3;   // per split domain
   // Split domains and absolute names together. Each takes a routing domain in the host's resolver.
   static constexpr std::size_t kDomainsMax = 120;
@@ -28,13 +28,13 @@ struct DnsSettings {
   using ByName = std::map<std::string, T, std::less<>>;
 
   ByName<std::vector<Address>> records{};
-  ByName<std::string> aliases{};          // the target is a member or a record
+  ByName<std::string> aliases{};          // the target is a member or a DNS record
   ByName<std::vector<Endpoint>> split{};  // resolvers, in order of preference
 
   // Describes the first violated constraint. Empty if the settings are valid.
   std::string problem() const;
   bool has_wildcards() const;
-  // The wildcard record or alias that answers for the full name `name`, by the rules of RFC 4592.
+  // The wildcard DNS record or alias that answers for the full name `name`, as in RFC 4592.
   // Empty if there is none, which includes all names that have an entry of their own.
   std::string wildcard_for(std::string_view name) const;
   friend bool operator==(const DnsSettings&, const DnsSettings&) = default;

@@ -43,7 +43,7 @@ class Database {
   Result<Snapshot, Error> snapshot() const;
   // Reads and verifies one row. Errors: as above, and kFile if it is corrupt.
   Result<std::optional<ByteVector>, Error> get(std::string_view name) const;
-  // Durably writes all of `records` or none, creating the file if necessary. An empty value
+  // Durably writes all of these rows or none, creating the file if necessary. An empty value
   // deletes its row. Errors: as above.
   Result<void, Error> commit(const Records& records, int busy_timeout_ms = kBusyTimeoutMs) const;
   // Atomically replaces the file, even if it is malformed. Nothing else may be writing to it.

@@ -1,4 +1,4 @@
-// Record framing and queueing on an established connection. Non-blocking; not thread-safe.
+// Frames and queues TCP records on an established connection. Non-blocking; not thread-safe.
 #pragma once
 #include "proto/tcp_fallback/send_queue.h"
 #include "proto/tcp_fallback/stream.h"
@@ -8,7 +8,7 @@ namespace ginnel::tcp_transport {
 
 class Connection {
  public:
-  // Buffer size for read(): a partial record plus a full one.
+  // Buffer size for read(): a partial TCP record plus a full one.
   static constexpr std::size_t kReadBytes = 2 * (tcp_fallback::kRecordBytesMax + 1);
 
   explicit Connection(MaybeTlsStream stream);
@@ -16,7 +16,7 @@ class Connection {
   tcp_fallback::SendQueue& queue() { return queue_; }
   // Writes until the queue is empty or the socket is full.
   void write(Instant now);
-  // Reads into `buffer` (kReadBytes) and returns the complete records.
+  // Reads into `buffer` (kReadBytes) and returns the complete TCP records.
   Bytes read(Bytes buffer);
 
   bool is_full() const { return !out_.empty(); }
@@ -28,9 +28,9 @@ class Connection {
 
   MaybeTlsStream stream_;
   tcp_fallback::SendQueue queue_;
-  ByteVector out_;           // records committed for sending
+  ByteVector out_;           // TCP records committed for sending
   std::size_t written_ = 0;  // offset into out_
-  ByteVector partial_;       // incomplete incoming record
+  ByteVector partial_;       // incomplete incoming TCP record
   bool is_broken_ = false;
 };
 

@@ -109,7 +109,7 @@ TEST_P(TcpTransportTest, RateLimitsUnauthenticatedDatagrams) {
   ASSERT_TRUE(run_until([&] { return node.has_report(TcpEvent::Kind::kOpen); }));
   for (int i = 0; i < 20; ++i) node.send(hub_address, 50 * 20, 20);
   ASSERT_TRUE(run_until([&] { return !hub.sizes.empty(); }));
-  node.send(hub_address, 1);  // an undersized record closes the connection
+  node.send(hub_address, 1);  // an undersized TCP record closes the connection
   ASSERT_TRUE(run_until([&] { return node.has_report(TcpEvent::Kind::kClosed); }));
   EXPECT_LT(hub.sizes.size(), 4 * TcpConnectionPool::kUnauthenticatedDatagramsMax);
 }
