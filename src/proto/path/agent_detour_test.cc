@@ -45,6 +45,24 @@ class ComparedPaths {
     }
     return changes;
   }
+  // The leader sends `rate` bytes per second, and all of them arrive. A trial finds that its path
+  // carries `capacity`, or all the filler if that is less. Returns the number of trials.
+  int carry(double rate, Nanoseconds time, double capacity = kUnlimitedRate) {
+    int trials = 0;
+    for (const Instant end = now + time; now < end;) {
+      leader.set_traffic(now, now, {.sent_bytes = carried_bytes_});
+      follower.set_traffic(now, now, {.received_bytes = carried_bytes_});
+      const Instant before = now;
+      step();
+      carried_bytes_ += static_cast<std::uint64_t>(rate * to_seconds(now - before));
+      const auto request = leader.poll_trial();
+      if (!request) continue;
+      ++trials;
+      const double arrived = std::min(capacity, Trial::kLongTrainGain * request->plan.rate);
+      leader.handle_trial_result(now, {.is_answered = true, .trains = 2, .rate = arrived});
+    }
+    return trials;
+  }
 
   Model direct, relayed;
   ProbeBudget budget{{}};
@@ -99,6 +117,7 @@ class ComparedPaths {
 
   Rng rng_;
   std::multimap<Instant, Packet> in_flight_;
+  std::uint64_t carried_bytes_ = 0;
 };
 
 TEST(PathCostFunction, AddsExpectedRetransmissionTime) {
@@ -237,6 +256,21 @@ TEST(PathComparison, OscillatingPathIsDamped) {
   }
   EXPECT_GE(changes, 2);
   EXPECT_LE(changes, 10);
+}
+
+// The trial is scaled to the moderate traffic, so it stays far below the rate of the transfer.
+TEST(PathComparison, EarlierTransferRulesOutOnlyARelayThatItsTrialFills) {
+  for (const bool is_narrow : {false, true}) {
+    ComparedPaths paths(1, {240ms}, {60ms});
+    paths.leader.set_preference(Preference::kDirect);
+    paths.carry(600e3, 10s);
+    paths.carry(40e3, 10s);
+    paths.leader.set_preference(Preference::kAuto);
+    EXPECT_EQ(paths.carry(40e3, 60s, is_narrow ? 60e3 : 1e6), 1) << is_narrow;
+    EXPECT_EQ(paths.leader.detour().has_value(), !is_narrow);
+    EXPECT_EQ(paths.leader.explanation().verdict,
+              is_narrow ? Verdict::kCarriesLess : Verdict::kStillBetter);
+  }
 }
 
 TEST(PathComparison, SlowerRelayIsProbedRarely) {

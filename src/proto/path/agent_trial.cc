@@ -20,6 +20,9 @@ constexpr double kThrottledRatio = 0.6;
 // train.
 constexpr double kPromisingRatio = 1.35;
 constexpr double kSharedRatio = 0.75;
+// A train that arrives at this share of its sending rate has not filled the path. The rest allows
+// for loss and jitter.
+constexpr double kUnfilledRatio = 0.8;
 // No trial starts during a dip, which any alternative would beat.
 constexpr double kSteadyRatio = 0.9;
 // Congestion control soon stays below a policer's rate, so its losses are remembered.
@@ -184,7 +187,13 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   }
   if (!result.rate) return;
   survey.tried_until = now + kTrialValidity;
-  tried->monitor.set_capacity(now, *result.rate);
+  // Moderate traffic gets a slow train. If the path keeps up with it, the result is only a lower
+  // bound. Taken for the capacity, it would lose to the peak of an earlier transfer on the path in
+  // use.
+  const bool is_lower_bound = plan.goal == TrialPlan::Goal::kMeasure &&
+                              *result.rate >= kUnfilledRatio * Trial::kLongTrainGain * plan.rate;
+  const double known = tried->monitor.estimate(now).capacity;
+  tried->monitor.set_capacity(now, is_lower_bound ? std::max(known, *result.rate) : *result.rate);
   // If the traffic has moved during the trial, the winner has beaten a path that is not in use.
   if (!result.is_better || !active_ || active_->path != trial->compared_with) return;
   unsaturated_at_ = now;

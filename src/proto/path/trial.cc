@@ -146,7 +146,7 @@ Trial::Shape Trial::shape() const {
   };
   if (train_ == Train::kShort) return make(8, 3ms, 15);
   if (train_ == Train::kControl) return make(3, 200ms, 24);
-  Shape out = make(3, plan_.goal == Goal::kTcp ? 1600ms : 600ms, 64);
+  Shape out = make(kLongTrainGain, plan_.goal == Goal::kTcp ? 1600ms : 600ms, 64);
   out.warm_up = out.packets / 2;
   return out;
 }

@@ -28,6 +28,8 @@ struct TrialResult {
 class Trial {
  public:
   static constexpr double kGainMin = 1.2;  // over TrialPlan::rate
+  // The long train is sent at this multiple of TrialPlan::rate, so no result can be higher.
+  static constexpr double kLongTrainGain = 3;
 
   enum class State {
     kInviting,   // the peer to open a socket
