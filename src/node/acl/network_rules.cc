@@ -87,7 +87,11 @@ void NetworkRules::refresh(Instant now) {
   directory_service_->set_reachable(now, reachable_keys(active_, own_principal_));
   assigned_routes_ = policy_.routes_for(own_principal_);
   routes_.handle_network_policy(now, policy_);
-  if (in_effect_ != was_in_effect || active_ != rules_before ||
+  // While an unreadable record blocks the node, its rules stay the same when the missing records
+  // arrive. Those who wait for the records must still be told.
+  const bool was_incomplete = std::exchange(is_incomplete_, records_.is_incomplete());
+  const bool has_caught_up = was_incomplete && !is_incomplete_;
+  if (has_caught_up || in_effect_ != was_in_effect || active_ != rules_before ||
       (in_effect_ && own_principal_ != self_before))
     emit(PolicyChanged{});
   handle_sync();  // a network's only hub may need none

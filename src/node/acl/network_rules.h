@@ -61,7 +61,8 @@ class NetworkRules : Component {
   std::vector<AcceptRule> assigned_routes_;
   std::optional<Instant> rollback_at_;
   bool was_rolled_back_ = false;
-  bool has_synced_ = false;  // tracked only while there is no policy
+  bool is_incomplete_ = false;  // as of the last refresh()
+  bool has_synced_ = false;     // tracked only while there is no policy
 };
 
 }  // namespace ginnel::node

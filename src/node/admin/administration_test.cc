@@ -357,6 +357,35 @@ TEST_F(AdministrationTest, NewcomerDeniesTrafficUntilItHasReachedItsTokensCheckp
   EXPECT_TRUE(reaches("admin", "newcomer"));
 }
 
+// wait_online() depends on the event, although the node goes on denying all traffic.
+TEST_F(AdministrationTest, BlockedNewcomerReportsThatItHasReachedItsCheckpoint) {
+  ASSERT_TRUE(add("mallory", invite()));
+  wait(2s);
+  for (const char* other : {"hub", "hub-b", "admin"}) {
+    cut("hub-c", other);
+    cut("mallory", other);
+  }
+  ASSERT_TRUE(admin().revoke(now(), "mallory"));
+  ASSERT_TRUE(add("newcomer", invite(), "hub-c"));
+  for (const char* other : {"hub", "hub-b", "admin"}) cut("newcomer", other);
+  const records::Opaque body{99, to_vector(bytes_of("newer"))};
+  const records::RecordPtr unreadable = at("admin").admin_signer().sign(now(), body).value();
+  wait(3s);
+  ASSERT_TRUE(records::is_new(at("newcomer").replication().publish(now(), unreadable)));
+  wait(3s);
+  ASSERT_TRUE(at("newcomer").replication().is_blocked());
+  ASSERT_TRUE(at("newcomer").replication().is_incomplete());
+
+  machines_["newcomer"]->events.clear();
+  cuts_.clear();
+  ASSERT_TRUE(wire_.run(60s, [&] { return !at("newcomer").replication().is_incomplete(); }));
+  wait(1s);
+  EXPECT_TRUE(at("newcomer").replication().is_blocked());
+  EXPECT_TRUE(std::ranges::any_of(machines_["newcomer"]->events, [](const Event& event) {
+    return std::holds_alternative<PolicyChanged>(event);
+  }));
+}
+
 TEST_F(AdministrationTest, NewcomerUsesNoPartOfAPolicyFromARemovedKey) {
   const auto selectors = [](const char* text) {
     return std::vector{*acl::PrincipalSelector::parse(text)};

@@ -197,8 +197,8 @@ struct RelayChanged {
 };
 // Subnet routes, their selected routers or the WireGuard client list changed.
 struct RoutesChanged {};
-// The policy in effect, or the routes that it assigns to this node, changed, or the first sync has
-// shown that there is none: see NetworkRules.
+// The policy in effect, or the routes that it assigns to this node, changed, the records that the
+// node lacked have arrived, or the first sync has shown that there is no policy: see NetworkRules.
 struct PolicyChanged {};
 
 // The driver must resolve other names: see HubClient::learned_hosts().
