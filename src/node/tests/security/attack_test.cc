@@ -122,6 +122,27 @@ TEST_F(Attack, RacedPacketsNeitherHijackPathNorDuplicateMessages) {
   for (std::size_t i = 0; i < 100; ++i) EXPECT_EQ(bob_->messages[i + 1].second, std::to_string(i));
 }
 
+// A hub does not validate a node's new address, which SECURITY.md lists as a limitation.
+TEST_F(Attack, RacedPacketsDivertAHubOnlyWhileTheyArriveFirst) {
+  start_peers();
+  const auto hub_sends_to = [&](const Endpoint& at) {
+    const Session* const session = hub_->node->sessions().find(alice_->identity.id());
+    return session && session->route && session->route->endpoint == at;
+  };
+  wire_.extra_delay = [](const Endpoint& from, const Endpoint&) {
+    return from == kAttacker ? Nanoseconds(-10ms) : 0ns;
+  };
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes bytes) {
+    if (from == alice_->host->endpoint && to == kHubEndpoint)
+      wire_.send(kAttacker, to, to_vector(bytes));
+  };
+  ASSERT_TRUE(wire_.run(30s, [&] { return hub_sends_to(kAttacker); }));
+  wire_.tap = nullptr;
+  EXPECT_TRUE(wire_.run(5s, [&] { return hub_sends_to(alice_->host->endpoint); }));
+  ASSERT_TRUE(bob_->node->messages().send(wire_.now(), "alice", "chat", bytes_of("back")));
+  EXPECT_TRUE(wire_.run(5s, [&] { return !alice_->messages.empty(); }));
+}
+
 TEST_F(Attack, RejectsCertificateWithoutMatchingKey) {
   start_peers();
   const LocalIdentity outsider = make_identity(Role::kPeer, identity_.network, rng_);
