@@ -235,7 +235,10 @@ void SendQueue::unblock(Guard& lock) {
   std::vector<std::pair<Id, std::string>> writable;
   std::erase_if(blocked_, [&](Windows::iterator window) {
     Window& state = window->second;
-    if (!fits(window, state.wanted, state.bytes / 8)) return false;
+    if (!fits(window, state.wanted, state.bytes / 8)) {
+      if (fits(window, state.wanted)) notify_later();
+      return false;
+    }
     writable.emplace_back(state.peer, std::get<2>(window->first));
     state.wanted = 0;
     if (state.bytes == 0) windows_.erase(window);
@@ -244,6 +247,18 @@ void SendQueue::unblock(Guard& lock) {
   lock.unlock();
   for (const auto& [peer, channel] : writable) writable_.post(1, peer, channel);
   if (!writable.empty()) executor_->notify();
+}
+
+// The receiver may stop reading before there is more space, and a blocked send that fits must not
+// wait for it. Needs the mutex.
+void SendQueue::notify_later() {
+  if (notify_timer_) return;
+  notify_timer_.emplace(executor_, executor_->now() + kUnblockDelayMax, [this] {
+    Guard lock(mutex_);
+    notify_timer_.reset();
+    lock.unlock();
+    executor_->notify();
+  });
 }
 
 void SendQueue::handle(const broker::Undelivered& report) {

@@ -19,6 +19,8 @@ Result<std::string, Error> to_header_block(const Headers& headers, std::size_t d
 class SendQueue {
  public:
   using Kind = broker::Send::Kind;
+  // How long a blocked send may stay asleep once its message fits.
+  static constexpr Nanoseconds kUnblockDelayMax = 50ms;
 
   // `transmit` runs on the I/O thread. It reconnects if necessary, and passes on take().
   SendQueue(std::shared_ptr<Executor> executor, Executor::Task transmit)
@@ -110,6 +112,7 @@ class SendQueue {
   void charge(Windows::iterator window, std::size_t cost);
   void release(Windows::iterator window, std::size_t cost);
   void unblock(Guard& lock);
+  void notify_later();
   void wake(Guard& lock);
   void trim_pool();
 
@@ -127,6 +130,7 @@ class SendQueue {
   bool is_awake_ = false;
   Windows windows_;  // only those that are occupied or blocked
   std::vector<Windows::iterator> blocked_;
+  std::optional<Executor::Timer> notify_timer_;
   std::map<std::uint64_t, Batch> batches_;  // by call
   std::map<std::uint64_t, std::pair<Windows::iterator, std::size_t>> call_costs_;
   std::size_t total_bytes_ = 0;

@@ -168,6 +168,13 @@ TEST_F(WakeupTest, BlockedSendEndsWhenItsWindowOpens) {
   EXPECT_EQ(wait_through([this] { EXPECT_TRUE(send(1)); }, [this] { settle_first_batch(); }), 0ns);
 }
 
+TEST_F(WakeupTest, BlockedSendEndsWhenItsWindowOpensOnlySlightly) {
+  ASSERT_TRUE(send(2 * wire::kBatchBytesMax));
+  ASSERT_TRUE(send(broker::kMessageWindowBytes - wire::kBatchBytesMax));
+  EXPECT_EQ(wait_through([this] { EXPECT_TRUE(send(1)); }, [this] { settle_first_batch(); }),
+            SendQueue::kUnblockDelayMax);
+}
+
 TEST_F(WakeupTest, WaitCanceledEndsWithTheReply) {
   const auto subscription = client_.subscribe(
       {broker::Topic::Kind::kRequests, "work"},
