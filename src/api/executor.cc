@@ -83,8 +83,7 @@ void Executor::remove_retry(std::uint64_t id) {
 
 bool Executor::wait_or_stop(const std::stop_token& stop, const Condition& condition,
                             Nanoseconds timeout, Handlers handlers) {
-  // notify() alone would not wake an external loop, which sleeps in its poller.
-  const std::stop_callback wake(stop, [this] { post([this] { notify(); }); });
+  const std::stop_callback wake(stop, [this] { post_notify(); });
   return wait_until([&] { return stop.stop_requested() || condition(); }, timeout, handlers);
 }
 

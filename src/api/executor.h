@@ -162,6 +162,10 @@ class Executor : public std::enable_shared_from_this<Executor> {
                          Nanoseconds timeout, Handlers handlers);
   // Makes wait_until() check again. An executor without threads does so after each step anyway.
   virtual void notify() {}
+  // For any thread. notify() alone would not wake an external loop, which sleeps in its poller.
+  void post_notify() {
+    post([this] { notify(); });
+  }
   // Drives an external loop, or else sleeps until `ready`, for at most `max_wait`. Fails if
   // the node can make no progress.
   virtual Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) = 0;

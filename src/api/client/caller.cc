@@ -57,7 +57,7 @@ void RemoteCaller::cancel() {
 void RemoteCaller::finish() {
   State expected = State::kWaiting;
   state_.compare_exchange_strong(expected, remaining() > 0ns ? State::kAnswered : State::kCanceled);
-  if (is_awaited_) executor_->notify();
+  if (is_awaited_) executor_->post_notify();
 }
 
 std::shared_ptr<RemoteCaller> CallerTable::add(std::uint64_t delivery, Instant deadline) {

@@ -31,7 +31,7 @@ class RemoteCaller final : public Request::Caller,
   const std::shared_ptr<Executor> executor_;
   const Instant deadline_;
   std::atomic<State> state_{State::kWaiting};
-  mutable std::atomic<bool> is_awaited_{false};  // spares most replies the cost of notify()
+  mutable std::atomic<bool> is_awaited_{false};  // spares most replies the cost of a wakeup
   std::mutex mutex_;  // guards the members below, and the change to kCanceled
   std::vector<std::weak_ptr<Listener<>>> listeners_;
   std::optional<Executor::Timer> timer_;  // only listeners need an event at the deadline

@@ -5,6 +5,8 @@
 
 #include <thread>
 
+#include "api/client/caller.h"
+
 namespace ginnel::api {
 namespace {
 
@@ -38,6 +40,16 @@ TEST_P(LoopExecutorTest, WaitEndsWhenTheHandlersAreIdle) {
     executor_->dispatch(this, [] { std::this_thread::yield(); });
     wait([this] { return executor_->is_idle(); });
   }
+}
+
+TEST_P(LoopExecutorTest, WaitCanceledEndsWhenAnotherThreadReplies) {
+  const auto caller = std::make_shared<RemoteCaller>(executor_, executor_->now() + kWaitMax);
+  std::thread replier([&] {
+    std::this_thread::sleep_for(20ms);  // lets the wait fall asleep
+    caller->finish();
+  });
+  EXPECT_FALSE(caller->wait_canceled(kWaitMax));
+  replier.join();
 }
 
 INSTANTIATE_TEST_SUITE_P(, LoopExecutorTest, ::testing::Values(Loop::kManaged, Loop::kExternal),
