@@ -134,7 +134,8 @@ class Gossip final : private swim::Topology {
     bool closed_by_peer = false;
   };
 
-  // It waits for the certificate of an event's or query's author.
+  // In a large network, an event or query can come from a node that we have never seen. Its
+  // datagram is held until the directory supplies the certificate that verifies its signature.
   struct HeldDatagram {
     Address from;
     ByteVector bytes;
