@@ -1,12 +1,14 @@
 // Decides where a node's I/O and its application handlers run: on two threads
 // (embedded/loop_executor.h), or on the caller's thread (inline_executor.h).
 //
-// No wait checks its condition periodically. One of two events ends it:
+// The waits of this class do not check their condition periodically. One of two events ends them:
 //
 // - The end of a turn of the I/O loop, for retry() and wait_across_turns(). The I/O thread can
 //   therefore change their conditions without telling anyone. Any other thread calls recheck().
 // - notify(), for wait_until() and wait_or_stop(). Their conditions run on the caller's thread
 //   only, which suits a blocked send: it copies its message, and most turns do not concern it.
+//
+// Where a peer or the daemon has the answer and announces no change, completion.h has repeat().
 //
 // Shared with handles that may outlive the node. After shutdown(), it no longer touches the loop.
 #pragma once
