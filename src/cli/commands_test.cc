@@ -695,8 +695,11 @@ TEST_F(CommandTest, JoinWithoutTokenKeepsMembership) {
   for (const char* file : {"none", "empty"}) {
     const RunResult result = ginnel({"join", "--hub", "--token-file", (dir_ / file).string()});
     EXPECT_EQ(result.exit, 0) << result.err;
-    EXPECT_THAT(result.err, HasSubstr("this node is already enrolled; no changes made"));
+    EXPECT_THAT(result.err, HasSubstr("this node is already enrolled; no changes made: "));
   }
+  const RunResult omitted = ginnel({"join", "--hub"});
+  EXPECT_EQ(omitted.exit, 0) << omitted.err;
+  EXPECT_THAT(omitted.err, HasSubstr("this node is already enrolled; no changes made\n"));
 }
 
 TEST_F(CommandTest, UpRequiresIdentity) {

@@ -276,8 +276,11 @@ Result<NodeSummary, Error> join_node(const JoinOptions& options) {
   if (auto checked = check_config(*existing, options); !checked) return Fail(checked.error());
   const bool is_enrolled = existing->identity && !options.new_identity;
   const auto token = read_token(options);
-  if (!token && is_enrolled)
-    return keep_enrollment(*existing, options, reason_suffix(token.error()));
+  if (!token && is_enrolled) {
+    // An enrolled node needs no token, so only a token that was given but is unusable is reported.
+    const bool is_omitted = token.error().code == Errc::kUsage;
+    return keep_enrollment(*existing, options, is_omitted ? "" : reason_suffix(token.error()));
+  }
   if (!token) return Fail(token.error());
   if (auto checked = check_role(*token, options); !checked) return Fail(checked.error());
   auto joined =
