@@ -5,8 +5,13 @@ site_dir: build/docs/site
 strict: true
 use_directory_urls: false # lets the site be browsed without a web server
 theme:
-  name: readthedocs
+  name: material
+  font: false # the default is fetched from Google
+  features: [toc.integrate] # leaves more width for diagrams and tables
 markdown_extensions:
+  - codehilite:
+      css_class: highlight
+      guess_lang: false
   - toc:
       permalink: true
 nav:
