@@ -12,14 +12,21 @@ void check_round_trip(ginnel::ConstBytes input, const auto& pop) {
   GINNEL_ASSERT(ginnel::equal(encoded, input.first(input.size() - rest.size())));
 }
 
+void check_frames(ginnel::ConstBytes input) {
+  check_round_trip(input, ginnel::broker::pop_command);
+  check_round_trip(input, ginnel::broker::pop_notification);
+  (void)ginnel::broker::parse_call_data<ginnel::broker::StatusRequest>(input);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const auto input = std::as_bytes(std::span(data, size));
-  check_round_trip(input, ginnel::broker::pop_command);
-  check_round_trip(input, ginnel::broker::pop_notification);
   (void)ginnel::broker::parse_endpoints(input);
-  ginnel::ConstBytes rest = input;
-  (void)ginnel::broker::pop_call_data(rest);
+  check_frames(input);
+  // A mutation that changes a frame's size rarely also corrects its length, so supply that too.
+  ginnel::ByteVector frame(sizeof(std::uint32_t) + size);
+  ginnel::Writer(frame).u32le(static_cast<std::uint32_t>(size)).put(input);
+  check_frames(frame);
   return 0;
 }

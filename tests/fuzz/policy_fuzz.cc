@@ -19,6 +19,7 @@ static bool check_message(ConstBytes bytes) {
     const auto response = names.lookup(name);
     GINNEL_ASSERT(response || !names.split_resolvers(name).empty());
     if (response) (void)dns::write_response(any, *response, dns::Transport::kTcp);
+    (void)message->wildcard_for("a.b." + name);
   }
   return true;
 }
@@ -31,5 +32,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   GINNEL_ASSERT(check_message(wire::to_bytes(policy->dns)));
   GINNEL_ASSERT(acl::parse_network_policy(wire::to_bytes(*policy)).value() == *policy);
   GINNEL_ASSERT(config::load_policy(config::policy_toml(*policy)).value() == *policy);
+  for (const std::string& name : policy->names()) (void)policy->routes_for({.name = name});
   return 0;
 }

@@ -19,13 +19,17 @@ void check_sent(const Authority& authority, ConstBytes bytes) {
     GINNEL_ASSERT(authority.set().find(hash_of(item.record))->audience < Audience::kHistory);
 }
 
-void run(const records::testing::Samples& samples, const Id& self, const Id& sender, Reader input) {
+// With `exhausted`, the sender has used up that part of its budget.
+void run(const records::testing::Samples& samples, const Id& self, const Id& sender, Reader input,
+         std::optional<WorkClass> exhausted = {}) {
+  const Instant start = Instant{} + 1h;
   Authority authority = samples.authority_of(self);
   WorkBudget work;
+  if (exhausted) work.charge(start, sender, *exhausted, 1min);
   Replicator replicator(authority, self, work);
   replicator.connect(sender);
   replicator.sync_all();
-  for (Instant now = Instant{} + 1h; input.ok() && input.remaining() > 0; now = now + 10ms) {
+  for (Instant now = start; input.ok() && input.remaining() > 0; now = now + 10ms) {
     replicator.handle_message(now, sender, wire::read_blob16(input));
     for (const RecordSet::Change& change : authority.take_changes()) {
       GINNEL_ASSERT(change.record->has_valid_signature(samples.network));
@@ -46,5 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Reader input(std::as_bytes(std::span(data, size)));
   run(samples, samples.hub_id, samples.node_id, input);
   run(samples, samples.node_id, samples.hub_id, input);
+  for (const WorkClass exhausted : {WorkClass::kBulk, WorkClass::kFanOut})
+    run(samples, samples.hub_id, samples.node_id, input, exhausted);
   return 0;
 }

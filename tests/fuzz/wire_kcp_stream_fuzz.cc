@@ -21,11 +21,35 @@ void check(const Result<T, Drop>& parsed, ConstBytes body) {
   GINNEL_ASSERT(equal(out, body));
 }
 
+// Hubs find subscribers in an index of the hashes, which must not miss a set that matches.
+void check_channel_set(ConstBytes set) {
+  if (!is_channel_set(set)) return;
+  const ChannelName channel{KcpStreamOpen::Kind::kMessages, "tele.cpu"};
+  const auto hashes = hashes_in(set);
+  const auto wanted = hashes_matching(channel);
+  GINNEL_ASSERT(wanted.front() == hash_of_channel(channel));
+  const bool is_indexed = std::ranges::find_first_of(hashes, wanted) != hashes.end();
+  if (ChannelMatcher(channel).matches(set)) GINNEL_ASSERT(is_indexed);
+}
+
 void check_profile(ConstBytes body) {
+  check_channel_set(body);
   const auto profile = directory::parse_profile(body);
   if (!profile) return;
   (void)profile->keys();
-  (void)ChannelMatcher({KcpStreamOpen::Kind::kMessages, "tele.cpu"}).matches(profile->channels);
+  GINNEL_ASSERT(is_channel_set(profile->channels));
+  check_channel_set(profile->channels);
+}
+
+// A report must stay valid when it is passed on to 0.3.
+void check_health(ConstBytes body) {
+  auto health = parse<Health>(body);
+  check(health, body);
+  if (!health) return;
+  for (const HealthProblem& problem : health->problems)
+    GINNEL_ASSERT(problem.bytes() < body.size());
+  remove_subjects(health->problems);
+  GINNEL_ASSERT(parse<Health>(to_bytes(*health)).has_value());
 }
 
 void dispatch(ControlType type, ConstBytes body) {
@@ -44,7 +68,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kKcpStreamReset: return check(parse<KcpStreamReset>(body), body);
     case ControlType::kStreamReset: return check(parse<StreamReset>(body), body);
     case ControlType::kLinksRequest: return check(parse<LinksRequest>(body), body);
-    case ControlType::kHealth: return check(parse<Health>(body), body);
+    case ControlType::kHealth: return check_health(body);
     case ControlType::kSightingsRequest: return check(parse<SightingsRequest>(body), body);
     case ControlType::kSightings: return check(parse<Sightings>(body), body);
     case ControlType::kLinks: return check(parse<Links>(body), body);
@@ -73,6 +97,7 @@ void check_parcel(ConstBytes body) {
   if (!parcel->header.deadline_ms) {
     const auto [with, without] = partition_by_headers(parcel->payload);
     GINNEL_ASSERT(with.size() + without.size() == parcel->payload.size() && !has_headers(without));
+    GINNEL_ASSERT(skip_messages(parcel->payload, count_messages(parcel->payload)).empty());
   }
   GINNEL_ASSERT(parcel->header.deadline_ms || count_messages(parcel->payload) > 0);
 }
