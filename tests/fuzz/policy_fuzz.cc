@@ -16,7 +16,9 @@ static bool check_message(ConstBytes bytes) {
   any.wire_name.resize(1);
   any.type = 255;
   for (const std::string& name : names.routing_domains()) {
-    const auto response = names.lookup(name);
+    auto response = names.lookup(name);
+    // A wildcard routes its parent domain here, but answers only for the names below it.
+    if (!response) response = names.lookup("*." + name);
     GINNEL_ASSERT(response || !names.split_resolvers(name).empty());
     if (response) (void)dns::write_response(any, *response, dns::Transport::kTcp);
     (void)message->wildcard_for("a.b." + name);
