@@ -58,6 +58,9 @@ class HubClient : Component {
   void set_resolved(Instant now, const Id& hub, std::vector<Endpoint> endpoints);
   // Returns true for a learned hub endpoint that has never responded.
   bool is_unvalidated(const Endpoint& endpoint) const;
+  // Returns true while a lost hub is dialed at such an endpoint. The session's old keys still work,
+  // but the endpoint may be a victim's, so only the handshake may be sent there.
+  bool awaits_validation(const Session& session) const;
   // Tries user-supplied endpoints for the unreachable hubs, which must still prove their keys.
   // Fails with kUsage if all hubs are online.
   Result<void, Error> discover(Instant now, const std::vector<Endpoint>& endpoints);

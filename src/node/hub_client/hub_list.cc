@@ -220,11 +220,18 @@ bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
   return !is_in_config && learned_.is_unvalidated(original);
 }
 
+bool HubClient::awaits_validation(const Session& session) const {
+  const bool is_lost =
+      session.is_to_hub() && !session.has_key_pair && device_.current_key_pair(session.handle);
+  return is_lost && session.uses_path(kSocket) && is_unvalidated(session.route->endpoint);
+}
+
 void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
   std::vector<Endpoint> endpoints = learned_.endpoints_of(key);
   std::erase_if(endpoints,
                 [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
   if (endpoints.empty()) return;
+  learned_.mark_dialed(key, endpoints);
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
   dial(now, key, dialable(endpoints));
 }

@@ -26,11 +26,17 @@ bool LearnedHubs::is_unvalidated(const Endpoint& endpoint) const {
   bool is_advertised = false;
   for (const auto& [id, hub] : hubs_) {
     if (hub.validated == endpoint) return false;
-    is_advertised |= std::ranges::count(hub.info.endpoints, endpoint) +
-                         std::ranges::count(hub.resolved, endpoint) >
-                     0;
+    for (const auto* list : {&hub.info.endpoints, &hub.resolved, &hub.dialed})
+      is_advertised |= std::ranges::count(*list, endpoint) > 0;
   }
   return is_advertised;
+}
+
+void LearnedHubs::mark_dialed(const crypto::SessionPublic& key,
+                              const std::vector<Endpoint>& endpoints) {
+  for (auto& [id, hub] : hubs_) {
+    if (hub.info.session == key) hub.dialed = endpoints;
+  }
 }
 
 void LearnedHubs::mark_validated(const Id& id, const Endpoint& from) {

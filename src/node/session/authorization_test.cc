@@ -170,6 +170,40 @@ TEST_F(AuthorizationTest, FalseHubEndpointsCannotFloodVictim) {
   for (const auto& [from, count] : sent) EXPECT_LE(count, 20u) << from.text();
 }
 
+// The keys of a lost hub remain valid, so its session could send without a handshake.
+TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
+  start_peers();
+  const Endpoint at{Address::v4(203, 0, 113, 10), 7700};
+  auto [config, identity] = enroll("evil", Role::kHub);
+  config.hubs.clear();
+  config.hub = HubConfig{.public_endpoint = at};
+  const LocalIdentity own = identity.clone();
+  const auto evil = start(std::move(config), std::move(identity), at, 5);
+  mallory_->send_records(forgery::hub_records(own, at, wall()));
+  ASSERT_TRUE(wire_.run(5s, [&] {
+    return alice_->node->status().snapshot(wire_.now()).hubs.size() == 2 &&
+           alice_->node->hub_client().has_all_hubs();
+  }));
+
+  run_for(2s);
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) { return from == at || to == at; };
+  mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, wall()));
+  std::size_t sent = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
+    sent += from == alice_->host->endpoint && to == kVictimEndpoint;
+  };
+  for (std::uint64_t call = 0; call < 59; ++call) {
+    if (call == 20) {  // with no other address to try, Alice keeps dialing the withdrawn one
+      const records::HubInfo withdrawn{crypto::derive_public_key(own.session), {}, {}};
+      mallory_->send_records({forgery::sign(own, forgery::header_at(wall()), withdrawn)});
+    }
+    alice_->node->messages().send_acked(wire_.now(), call, "evil", "chat", bytes_of("hi"), 10s);
+    run_for(1s);
+  }
+  EXPECT_GT(sent, 0u);
+  EXPECT_LE(sent, 20u);
+}
+
 // The invitation names a real admin key, which did not sign it.
 TEST_F(AuthorizationTest, RejectsForgedInvitation) {
   const LocalIdentity outsider = make_identity(Role::kPeer, identity_.network, rng_);

@@ -179,7 +179,7 @@ std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& 
     wake(session);  // whatever woke it may still be waiting, and keeps its priority
     return probe;
   }
-  if (!session.route) return std::nullopt;
+  if (!session.route || hub_client_.awaits_validation(session)) return std::nullopt;
   if (sessions_.is_signaling_only(session)) {
     hold_traffic(now, session);
   } else {
