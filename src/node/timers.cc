@@ -246,9 +246,9 @@ std::optional<Instant> Node::next_deadline(const Session& session) const {
   out = earlier(out, meter_.next_deadline(session));
   if (relay_shaper_.is_throttled(session)) return earlier(out, paths_.next_deadline(session));
   if (session.is_backing_off()) return earlier(out, HubClient::next_deadline(session));
+  out = earlier(out, duplicates_.next_deadline(session));
   if (hub_client_.awaits_validation(session))
     return earlier(out, earlier(HubClient::next_deadline(session), paths_.next_deadline(session)));
-  out = earlier(out, duplicates_.next_deadline(session));
   if (session.has_key_pair && !session.wg_client) out = earlier(out, session.hello.next_timeout());
   out = earlier(out, Messaging::next_deadline(session));
   out = earlier(out, LinkRepairManager::next_deadline(session));

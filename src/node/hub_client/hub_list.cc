@@ -231,7 +231,10 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
   std::erase_if(endpoints,
                 [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
   if (endpoints.empty()) return;
-  learned_.mark_dialed(key, endpoints);
+  // A hub may advertise the NAT64 form of an address, but is_unvalidated() looks up the original.
+  std::vector<Endpoint> originals;
+  for (const Endpoint& at : endpoints) originals.push_back(nat64_.original(at));
+  learned_.mark_dialed(key, originals);
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
   dial(now, key, dialable(endpoints));
 }

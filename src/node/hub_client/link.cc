@@ -231,6 +231,8 @@ std::optional<Instant> HubClient::next_deadline(const Session& session) {
 
 void HubClient::handle_registered(Instant now, Session& hub, const wire::Registered& message) {
   if (!hub.hub.link || !hub.id) return;
+  // Under the old keys, it can arrive from anywhere and proves nothing about the dialed endpoint.
+  if (awaits_validation(hub)) return;
   const bool was_online = hub.is_to_online_hub();
   if (hub.route && !hub.is_relayed()) {
     learned_.mark_validated(*hub.id, nat64_.original(hub.route->endpoint));

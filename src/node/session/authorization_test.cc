@@ -170,6 +170,22 @@ TEST_F(AuthorizationTest, FalseHubEndpointsCannotFloodVictim) {
   for (const auto& [from, count] : sent) EXPECT_LE(count, 20u) << from.text();
 }
 
+TEST_F(AuthorizationTest, FalseHubEndpointBehindNat64CannotFloodVictim) {
+  start_peers();
+  const auto endpoint = [](const char* address) { return Endpoint{*Address::parse(address), 9}; };
+  alice_->node->set_nat64(wire_.now(), path::Nat64::discover({endpoint("64:ff9b::c000:aa")}));
+  const Endpoint victim = endpoint("64:ff9b::c612:1");
+  std::size_t sent = 0;
+  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
+    sent += from == alice_->host->endpoint && to == victim;
+  };
+  for (const char* name : {"evil-1", "evil-2", "evil-3"})
+    mallory_->send_records(forgery::hub_records(enroll(name, Role::kHub).second, victim, wall()));
+  run_for(59s);
+  EXPECT_GT(sent, 0u);
+  EXPECT_LE(sent, 20u);
+}
+
 // The keys of a lost hub remain valid, so its session could send without a handshake.
 TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
   start_peers();
