@@ -200,7 +200,12 @@ def test_node_behind_a_nat(python, api, ginnel, workdir, exit_stack, nat, path):
     guest.process.kill()
     guest.wait()
     guest = start()
-    wait_for_path(path)
+    try:
+        wait_for_path(path)
+    except api.GinnelError as error:
+        # The Linux node may not yet have heard of the restart, so one request can go to the killed process.
+        assert "the peer restarted" in str(error)
+        wait_for_path(path)
     guest.assert_success()
 
     # Wine stores access control lists as file modes, and gives the owner's rights to its group too.
