@@ -110,12 +110,29 @@ class AuthorizationTest : public NodeTest {
   void run_for(Nanoseconds time) {
     wire_.run(time, [] { return false; });
   }
+  // Alice can learn of this hub only from the records that Mallory passes on.
+  LocalIdentity start_second_hub(const char* name) {
+    auto [config, identity] = enroll(name, Role::kHub);
+    config.hubs.clear();
+    config.hub = HubConfig{.public_endpoint = kSecondHubEndpoint};
+    LocalIdentity own = identity.clone();
+    second_hub_ = start(std::move(config), std::move(identity), kSecondHubEndpoint, 5);
+    mallory_->send_records(forgery::hub_records(own, kSecondHubEndpoint, wall()));
+    return own;
+  }
+  bool alice_reaches_both_hubs() {
+    return wire_.run(5s, [&] {
+      const auto hubs = alice_->node->status().snapshot(wire_.now()).hubs;
+      return hubs.size() == 2 && alice_->node->hub_client().has_all_hubs();
+    });
+  }
 
+  const Endpoint kSecondHubEndpoint{Address::v4(203, 0, 113, 10), 7700};
   const Endpoint kMalloryEndpoint{Address::v4(192, 0, 2, 66), 6666};
   const Endpoint kVictimEndpoint{Address::v4(198, 18, 0, 1), 9};  // outside the network
   std::size_t to_victim_ = 0;                                     // packets
   LocalIdentity mallory_identity_;
-  std::shared_ptr<TestNode> alice_, bob_;
+  std::shared_ptr<TestNode> alice_, bob_, second_hub_;
   std::shared_ptr<Impostor> mallory_;
 };
 
@@ -135,17 +152,8 @@ TEST_F(AuthorizationTest, MemberCannotInventOrMoveHub) {
 
 TEST_F(AuthorizationTest, AcceptsSignedHubRecordFromAnyMember) {
   start_peers();
-  const Endpoint at{Address::v4(203, 0, 113, 10), 7700};
-  auto [config, identity] = enroll("hub-two", Role::kHub);
-  config.hubs.clear();
-  config.hub = HubConfig{.public_endpoint = at};
-  const LocalIdentity own = identity.clone();
-  const auto second = start(std::move(config), std::move(identity), at, 5);
-  mallory_->send_records(forgery::hub_records(own, at, wall()));
-  EXPECT_TRUE(wire_.run(5s, [&] {
-    const auto hubs = alice_->node->status().snapshot(wire_.now()).hubs;
-    return hubs.size() == 2 && alice_->node->hub_client().has_all_hubs();
-  }));
+  const LocalIdentity own = start_second_hub("hub-two");
+  EXPECT_TRUE(alice_reaches_both_hubs());
   // Replaying an older record must not move the hub.
   mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, kEpoch));
   run_for(5s);
@@ -189,20 +197,13 @@ TEST_F(AuthorizationTest, FalseHubEndpointBehindNat64CannotFloodVictim) {
 // The keys of a lost hub remain valid, so its session could send without a handshake.
 TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
   start_peers();
-  const Endpoint at{Address::v4(203, 0, 113, 10), 7700};
-  auto [config, identity] = enroll("evil", Role::kHub);
-  config.hubs.clear();
-  config.hub = HubConfig{.public_endpoint = at};
-  const LocalIdentity own = identity.clone();
-  const auto evil = start(std::move(config), std::move(identity), at, 5);
-  mallory_->send_records(forgery::hub_records(own, at, wall()));
-  ASSERT_TRUE(wire_.run(5s, [&] {
-    return alice_->node->status().snapshot(wire_.now()).hubs.size() == 2 &&
-           alice_->node->hub_client().has_all_hubs();
-  }));
+  const LocalIdentity own = start_second_hub("evil");
+  ASSERT_TRUE(alice_reaches_both_hubs());
 
   run_for(2s);
-  wire_.drop = [&](const Endpoint& from, const Endpoint& to) { return from == at || to == at; };
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return from == kSecondHubEndpoint || to == kSecondHubEndpoint;
+  };
   mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, wall()));
   std::size_t sent = 0;
   wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
