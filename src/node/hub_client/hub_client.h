@@ -56,7 +56,8 @@ class HubClient : Component {
   // The "HOST:PORT" names in the hubs' records. The driver resolves them and calls set_resolved().
   std::map<Id, std::vector<std::string>> learned_hosts() const;
   void set_resolved(Instant now, const Id& hub, std::vector<Endpoint> endpoints);
-  // Returns true for a learned hub endpoint that has never responded.
+  // Returns true for an endpoint at which a hub is dialed, unless the operator has configured it or
+  // a hub has responded there.
   bool is_unvalidated(const Endpoint& endpoint) const;
   // Returns true while a lost hub is dialed at such an endpoint. The session's old keys still work,
   // but the endpoint may be a victim's, so only the handshake may be sent there.
@@ -159,6 +160,7 @@ class HubClient : Component {
   Session* find_by_key(const crypto::SessionPublic& key) const;
   void update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints);
   std::vector<Endpoint> candidate_endpoints(const ConfiguredHub& hub) const;
+  std::vector<Endpoint> certificate_endpoints(const ConfiguredHub& hub) const;
   std::vector<Endpoint> dialable(const std::vector<Endpoint>& endpoints) const;
   void cache_address(const Session& hub);
   void detect_move(Session& hub);

@@ -93,6 +93,14 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
   return dialable(out);
 }
 
+// Certificate requests are outside the probe budget, so none go to an endpoint that the hub has
+// only advertised. The record that advertises it names the hub's key anyway.
+std::vector<Endpoint> HubClient::certificate_endpoints(const ConfiguredHub& hub) const {
+  std::vector<Endpoint> out = candidate_endpoints(hub);
+  std::erase_if(out, [&](const Endpoint& at) { return is_unvalidated(at); });
+  return out;
+}
+
 // Caches the hub's current address if it differs from the configured ones.
 void HubClient::cache_address(const Session& hub) {
   const Endpoint at = nat64_.original(hub.route->endpoint);
@@ -212,12 +220,17 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
   if (has_moved) connect_learned(now, *former);
 }
 
+// Asks the dialers and not the hubs' records, since a dialer keeps an endpoint that its hub has
+// withdrawn if there is no other.
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
   const Endpoint original = nat64_.original(endpoint);
   const bool is_in_config = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
-    return std::ranges::count(hub.endpoints, original) > 0;
+    return hub.moved_to == original || std::ranges::count(hub.endpoints, original) > 0;
   });
-  return !is_in_config && learned_.is_unvalidated(original);
+  if (is_in_config || learned_.is_validated(original)) return false;
+  return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
+    return std::ranges::count(hub.second->hub.dialer->endpoints, endpoint) > 0;
+  });
 }
 
 bool HubClient::awaits_validation(const Session& session) const {
@@ -231,10 +244,6 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
   std::erase_if(endpoints,
                 [&](const Endpoint& at) { return local_endpoints_.is_in_overlay(at.address); });
   if (endpoints.empty()) return;
-  // A hub may advertise the NAT64 form of an address, but is_unvalidated() looks up the original.
-  std::vector<Endpoint> originals;
-  for (const Endpoint& at : endpoints) originals.push_back(nat64_.original(at));
-  learned_.mark_dialed(key, originals);
   if (is_configured(key)) return connect(now, key);  // keep the configured addresses too
   dial(now, key, dialable(endpoints));
 }
@@ -286,7 +295,7 @@ void HubClient::refresh_hub_keys(Instant now) {
       hub.refetch_at = now + kKeyRefetchInterval;
     } else if (*hub.refetch_at <= now) {
       hub.refetch_at = now + kKeyRefetchInterval;
-      certificate_fetcher_.start(now, i, candidate_endpoints(hub));
+      certificate_fetcher_.start(now, i, certificate_endpoints(hub));
     }
   }
 }
@@ -316,7 +325,7 @@ void HubClient::refresh_stun_servers(Instant now) {
     const bool answered =
         (session->is_to_online_hub() || session->has_key_pair) && session->is_direct();
     const Endpoint& first = session->hub.dialer->endpoints[0];
-    if (!answered && learned_.is_unvalidated(nat64_.original(first))) continue;
+    if (!answered && is_unvalidated(first)) continue;
     StunServer& server = servers.emplace_back();
     server.main = answered ? session->udp_endpoint().value_or(first) : first;
     const auto& registration = session->hub.link->registration();

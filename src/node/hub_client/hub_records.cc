@@ -45,16 +45,19 @@ void HubClient::learn(Instant now, const Id& id, const records::HubInfo& info) {
   if (before != info) hub.is_dormant = false;
 
   const Session* session = find(id);
-  if (session && session->is_to_online_hub()) {
-    if (session->is_direct()) hub.validated = nat64_.original(session->default_route()->endpoint);
-    if (session->key != info.session) return;  // its HELLO switches the session to the new key
-  }
+  const bool is_online = session && session->is_to_online_hub();
+  if (is_online && session->is_direct())
+    hub.validated = nat64_.original(session->default_route()->endpoint);
   const bool has_rotated =
       !is_new && before.session != info.session && learned_.name_of(before.session).empty();
-  if (has_rotated) {
+  // An online hub keeps its session until its HELLO switches that to the new key. Any other
+  // session that dials the former key must end now, because no record leads to it any more.
+  const bool awaits_hello = is_online && session->key != info.session;
+  if (has_rotated && !(is_online && session->key == before.session)) {
     drop_hub(now, before.session, "hub key changed");
     change_key(before.session, info.session);
   }
+  if (awaits_hello) return;
   const Session* dialed = find_by_key(info.session);
   if (!hub.is_dormant && (before != info || !dialed || !dialed->is_to_hub()))
     connect_learned(now, info.session);

@@ -22,21 +22,9 @@ std::string LearnedHubs::name_of(const crypto::SessionPublic& key) const {
   return {};
 }
 
-bool LearnedHubs::is_unvalidated(const Endpoint& endpoint) const {
-  bool is_advertised = false;
-  for (const auto& [id, hub] : hubs_) {
-    if (hub.validated == endpoint) return false;
-    for (const auto* list : {&hub.info.endpoints, &hub.resolved, &hub.dialed})
-      is_advertised |= std::ranges::count(*list, endpoint) > 0;
-  }
-  return is_advertised;
-}
-
-void LearnedHubs::mark_dialed(const crypto::SessionPublic& key,
-                              const std::vector<Endpoint>& endpoints) {
-  for (auto& [id, hub] : hubs_) {
-    if (hub.info.session == key) hub.dialed = endpoints;
-  }
+bool LearnedHubs::is_validated(const Endpoint& endpoint) const {
+  return std::ranges::any_of(hubs_,
+                             [&](const auto& hub) { return hub.second.validated == endpoint; });
 }
 
 void LearnedHubs::mark_validated(const Id& id, const Endpoint& from) {

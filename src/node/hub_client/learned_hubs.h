@@ -20,8 +20,6 @@ class LearnedHubs {
     std::string name;
     records::HubInfo info;
     std::vector<Endpoint> resolved;  // from the DNS names in `info`
-    // What was last handed to the dialer, which keeps it if the hub withdraws all its endpoints.
-    std::vector<Endpoint> dialed;
     std::optional<Endpoint> validated;
     std::optional<Instant> missing_since;
     bool is_dormant = false;
@@ -33,9 +31,8 @@ class LearnedHubs {
   std::vector<Endpoint> endpoints_of(const crypto::SessionPublic& key) const;
   // Returns an empty string if the hub is unknown.
   std::string name_of(const crypto::SessionPublic& key) const;
-  // Returns true for an advertised or dialed endpoint other than the one that responded last.
-  bool is_unvalidated(const Endpoint& endpoint) const;
-  void mark_dialed(const crypto::SessionPublic& key, const std::vector<Endpoint>& endpoints);
+  // Returns true if this is the endpoint at which some hub responded last.
+  bool is_validated(const Endpoint& endpoint) const;
   void mark_validated(const Id& id, const Endpoint& from);
 
   // Marks and returns the hubs for which `is_missing` has held for kSilenceMax.

@@ -14,10 +14,10 @@ TEST(LearnedHubs, ResponseValidatesEndpoint) {
   const Id id(Role::kHub, {1});
   LearnedHubs hubs;
   hubs.all()[id].info.endpoints = {kOldEndpoint, kNewEndpoint};
-  EXPECT_TRUE(hubs.is_unvalidated(kOldEndpoint));
+  EXPECT_FALSE(hubs.is_validated(kOldEndpoint));
   hubs.mark_validated(id, kOldEndpoint);
-  EXPECT_FALSE(hubs.is_unvalidated(kOldEndpoint));
-  EXPECT_TRUE(hubs.is_unvalidated(kNewEndpoint));
+  EXPECT_TRUE(hubs.is_validated(kOldEndpoint));
+  EXPECT_FALSE(hubs.is_validated(kNewEndpoint));
 }
 
 TEST(KeyedTokenBucket, KeysAreIndependent) {

@@ -127,6 +127,21 @@ class AuthorizationTest : public NodeTest {
     });
   }
 
+  void cut_off_second_hub() {
+    wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
+      return from == kSecondHubEndpoint || to == kSecondHubEndpoint;
+    };
+  }
+  void advertise(const LocalIdentity& hub, const records::HubInfo& info) {
+    run_for(2s);  // records of the same second would have the same version
+    mallory_->send_records({forgery::sign(hub, forgery::header_at(wall()), info)});
+  }
+  void count_only_alices_packets() {
+    wire_.tap = [this](const Endpoint& from, const Endpoint& to, ConstBytes) {
+      to_victim_ += from == alice_->host->endpoint && to == kVictimEndpoint;
+    };
+  }
+
   const Endpoint kSecondHubEndpoint{Address::v4(203, 0, 113, 10), 7700};
   const Endpoint kMalloryEndpoint{Address::v4(192, 0, 2, 66), 6666};
   const Endpoint kVictimEndpoint{Address::v4(198, 18, 0, 1), 9};  // outside the network
@@ -201,14 +216,9 @@ TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
   ASSERT_TRUE(alice_reaches_both_hubs());
 
   run_for(2s);
-  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
-    return from == kSecondHubEndpoint || to == kSecondHubEndpoint;
-  };
+  cut_off_second_hub();
   mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, wall()));
-  std::size_t sent = 0;
-  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
-    sent += from == alice_->host->endpoint && to == kVictimEndpoint;
-  };
+  count_only_alices_packets();
   for (std::uint64_t call = 0; call < 59; ++call) {
     if (call == 20) {  // with no other address to try, Alice keeps dialing the withdrawn one
       const records::HubInfo withdrawn{crypto::derive_public_key(own.session), {}, {}};
@@ -217,8 +227,40 @@ TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
     alice_->node->messages().send_acked(wire_.now(), call, "evil", "chat", bytes_of("hi"), 10s);
     run_for(1s);
   }
-  EXPECT_GT(sent, 0u);
-  EXPECT_LE(sent, 20u);
+  EXPECT_GT(to_victim_, 0u);
+  EXPECT_LE(to_victim_, 20u);
+}
+
+// The hub is online under its real key, while its record names two others in turn. They follow so
+// quickly that the hub, which is honest here, cannot correct its record in between.
+TEST_F(AuthorizationTest, StopsDialingKeyThatOnlineHubHasWithdrawn) {
+  start_peers();
+  const LocalIdentity own = start_second_hub("evil");
+  ASSERT_TRUE(alice_reaches_both_hubs());
+  count_only_alices_packets();
+  const auto new_key = [&] {
+    return crypto::derive_public_key(make_identity(Role::kHub, identity_.network, rng_).session);
+  };
+  advertise(own, {new_key(), {kVictimEndpoint}, {}});
+  run_for(kOneWayDelay + 1ms);
+  alice_->node->set_learned_hub_endpoints(wire_.now(), own.id(), {kVictimEndpoint});
+  const records::HubInfo next{new_key(), {kSecondHubEndpoint}, {}};
+  mallory_->send_records({forgery::sign(own, forgery::header_at(wall() + 1s), next)});
+  run_for(2s);
+  to_victim_ = 0;
+  run_for(120s);
+  EXPECT_EQ(to_victim_, 0u);
+}
+
+// Alice keeps asking for the certificate of a configured hub while it is silent.
+TEST_F(AuthorizationTest, SilentHubCannotAimCertificateRequestsAtVictim) {
+  start_peers();
+  count_only_alices_packets();
+  hub_->host->down = true;
+  advertise(identity_, {hub_->node->self().session_key, {kVictimEndpoint}, {}});
+  run_for(59s);
+  EXPECT_GT(to_victim_, 0u);
+  EXPECT_LE(to_victim_, 20u);
 }
 
 // The invitation names a real admin key, which did not sign it.
