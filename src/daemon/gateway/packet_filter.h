@@ -1,6 +1,7 @@
 // Decides which packets reach lwIP. It would otherwise forward packets, obey router advertisements
 // and reassemble fragments, and some packets make it abort the process. Sans-I/O.
 #pragma once
+#include <algorithm>
 #include <variant>
 
 #include "dataplane/ip_packet.h"
@@ -21,6 +22,13 @@ struct BoundFlow {
 
   friend auto operator<=>(const BoundFlow&, const BoundFlow&) = default;
 };
+
+/// Returns the end of a flow that is a peer. `own` lists this node's addresses. Where the
+/// transparent stack acts for a peer, that is the local end, and the remote one is this host.
+inline const Address& peer_end(const Address& local, const Address& remote,
+                               std::span<const Address> own) {
+  return std::ranges::count(own, local) > 0 ? remote : local;
+}
 
 struct TcpSegment {
   Flow flow;

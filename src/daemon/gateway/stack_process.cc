@@ -232,9 +232,8 @@ bool StackProcess::handle_accepted(const LinkMessage& message) {
   return true;
 }
 
-// Where the transparent stack acts for a peer, the remote end is this host.
 const Address& StackProcess::peer_of(const BoundFlow& flow) const {
-  return std::ranges::count(addresses_, flow.local) > 0 ? flow.flow.remote.address : flow.local;
+  return peer_end(flow.local, flow.flow.remote.address, addresses_);
 }
 
 bool StackProcess::has_space_for(const BoundFlow& flow) const {

@@ -342,9 +342,7 @@ const Address& TcpStack::peer_of(const dataplane::TunPacket& packet) const {
 }
 
 const Address& TcpStack::peer_of(const Address& destination, const Address& source) const {
-  const bool is_to_node =
-      mode_ == Mode::kHost || std::ranges::count(node_addresses_, destination) > 0;
-  return is_to_node ? source : destination;
+  return mode_ == Mode::kHost ? source : peer_end(destination, source, node_addresses_);
 }
 
 void TcpStack::handle_packet(const dataplane::TunPacket& packet) {
