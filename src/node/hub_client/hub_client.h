@@ -56,7 +56,7 @@ class HubClient : Component {
   // The "HOST:PORT" names in the hubs' records. The driver resolves them and calls set_resolved().
   std::map<Id, std::vector<std::string>> learned_hosts() const;
   void set_resolved(Instant now, const Id& hub, std::vector<Endpoint> endpoints);
-  // Returns true for an endpoint at which a hub is dialed, unless the operator has configured it or
+  // Returns true for an endpoint at which a hub is dialed, unless the operator has supplied it or
   // a hub has responded there.
   bool is_unvalidated(const Endpoint& endpoint) const;
   // Returns true while a lost hub is dialed at such an endpoint. The session's old keys still work,
@@ -139,9 +139,7 @@ class HubClient : Component {
   void handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes);
   // Sends pending certificate requests for `at` over its TCP connection.
   void fetch_over_tcp(Instant now, const Endpoint& at);
-  std::optional<Transmit> poll_transmit(Instant now, Bytes slot) {
-    return certificate_fetcher_.poll_transmit(now, slot);
-  }
+  std::optional<Transmit> poll_transmit(Instant now, Bytes slot);
   // Call before NAT discovery runs.
   void refresh_stun_servers(Instant now);
   void handle_timeout(Instant now);
@@ -160,7 +158,6 @@ class HubClient : Component {
   Session* find_by_key(const crypto::SessionPublic& key) const;
   void update_endpoints(Instant now, std::size_t index, std::vector<Endpoint> endpoints);
   std::vector<Endpoint> candidate_endpoints(const ConfiguredHub& hub) const;
-  std::vector<Endpoint> certificate_endpoints(const ConfiguredHub& hub) const;
   std::vector<Endpoint> dialable(const std::vector<Endpoint>& endpoints) const;
   void cache_address(const Session& hub);
   void detect_move(Session& hub);
@@ -206,6 +203,7 @@ class HubClient : Component {
   LocalEndpoints& local_endpoints_;
   PathManager& paths_;
   std::vector<ConfiguredHub> configured_;  // in the order of Config::hubs
+  std::vector<Endpoint> supplied_;         // by the last discover()
   HubCertificateFetcher certificate_fetcher_;
   LearnedHubs learned_;
   path::Nat64 nat64_;

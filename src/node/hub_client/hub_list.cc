@@ -93,14 +93,6 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
   return dialable(out);
 }
 
-// Certificate requests are outside the probe budget, so none go to an endpoint that the hub has
-// only advertised. The record that advertises it names the hub's key anyway.
-std::vector<Endpoint> HubClient::certificate_endpoints(const ConfiguredHub& hub) const {
-  std::vector<Endpoint> out = candidate_endpoints(hub);
-  std::erase_if(out, [&](const Endpoint& at) { return is_unvalidated(at); });
-  return out;
-}
-
 // Caches the hub's current address if it differs from the configured ones.
 void HubClient::cache_address(const Session& hub) {
   const Endpoint at = nat64_.original(hub.route->endpoint);
@@ -185,6 +177,16 @@ void HubClient::dial(Instant now, const crypto::SessionPublic& key,
   session.hub.dialer->next = now + kHubEndpointTimeout;
 }
 
+// A hub that has moved and changed its key may be known only at an endpoint that it advertised
+// earlier. Its certificate is therefore requested there too, but within the probe budget.
+std::optional<Transmit> HubClient::poll_transmit(Instant now, Bytes slot) {
+  while (const auto request = certificate_fetcher_.poll_transmit(now, slot)) {
+    const bool is_probe = request->path == kSocket && is_unvalidated(request->to);
+    if (!is_probe || paths_.consume_probe_budget(now, request->to.address)) return request;
+  }
+  return std::nullopt;
+}
+
 void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstBytes bytes) {
   const auto found = certificate_fetcher_.handle_response(now, from, bytes);
   if (!found) return;
@@ -224,10 +226,14 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
 // withdrawn if there is no other.
 bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
   const Endpoint original = nat64_.original(endpoint);
-  const bool is_in_config = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
-    return hub.moved_to == original || std::ranges::count(hub.endpoints, original) > 0;
+  // With DNS64, a configured name resolves to the translated form.
+  const auto is_in = [&](const std::vector<Endpoint>& list) {
+    return std::ranges::count(list, original) > 0 || std::ranges::count(list, endpoint) > 0;
+  };
+  const bool is_trusted = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
+    return is_in(hub.endpoints) || hub.moved_to == original;
   });
-  if (is_in_config || learned_.is_validated(original)) return false;
+  if (is_trusted || is_in(supplied_) || learned_.is_validated(original)) return false;
   return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
     return std::ranges::count(hub.second->hub.dialer->endpoints, endpoint) > 0;
   });
@@ -253,6 +259,7 @@ Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>
     return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online", Remedy::kListHubs});
   }
   idle_.record_use(now);
+  supplied_ = endpoints;
   for (std::size_t i = 0; i < configured_.size(); ++i) {
     if (!configured_[i].key) certificate_fetcher_.start(now, i, endpoints);
   }
@@ -295,7 +302,7 @@ void HubClient::refresh_hub_keys(Instant now) {
       hub.refetch_at = now + kKeyRefetchInterval;
     } else if (*hub.refetch_at <= now) {
       hub.refetch_at = now + kKeyRefetchInterval;
-      certificate_fetcher_.start(now, i, certificate_endpoints(hub));
+      certificate_fetcher_.start(now, i, candidate_endpoints(hub));
     }
   }
 }

@@ -50,10 +50,11 @@ void HubClient::learn(Instant now, const Id& id, const records::HubInfo& info) {
     hub.validated = nat64_.original(session->default_route()->endpoint);
   const bool has_rotated =
       !is_new && before.session != info.session && learned_.name_of(before.session).empty();
-  // An online hub keeps its session until its HELLO switches that to the new key. Any other
-  // session that dials the former key must end now, because no record leads to it any more.
+  // An online hub keeps its session until its HELLO switches that to the new key.
   const bool awaits_hello = is_online && session->key != info.session;
-  if (has_rotated && !(is_online && session->key == before.session)) {
+  const bool uses_former_key = is_online && session->key == before.session;
+  // Any other session with the former key must end now, because no record leads to it any more.
+  if (has_rotated && !uses_former_key) {
     drop_hub(now, before.session, "hub key changed");
     change_key(before.session, info.session);
   }

@@ -263,6 +263,17 @@ TEST_F(AuthorizationTest, SilentHubCannotAimCertificateRequestsAtVictim) {
   EXPECT_LE(to_victim_, 20u);
 }
 
+TEST_F(AuthorizationTest, EndpointFromOperatorIsOutsideProbeBudget) {
+  start_peers();
+  count_only_alices_packets();
+  hub_->host->down = true;
+  ASSERT_TRUE(wire_.run(60s, [&] { return alice_->node->hub_client().is_lost(); }));
+  ASSERT_TRUE(alice_->node->discover_hubs(wire_.now(), {kVictimEndpoint}));
+  EXPECT_FALSE(alice_->node->hub_client().is_unvalidated(kVictimEndpoint));
+  run_for(5s);
+  EXPECT_GT(to_victim_, 0u);
+}
+
 // The invitation names a real admin key, which did not sign it.
 TEST_F(AuthorizationTest, RejectsForgedInvitation) {
   const LocalIdentity outsider = make_identity(Role::kPeer, identity_.network, rng_);
