@@ -24,6 +24,7 @@ def connect_mptcp(lab):
     lab.ns.ip([f"mptcp endpoint add {lab.address('eth1')} dev eth1 subflow"])
     sockets = []
     for ns in (lab.ns, server.ns):
+        ns.sysctl({"net/mptcp/enabled": 1})  # some kernels start each namespace with it off
         ns.ip(["mptcp limits set subflows 2 add_addr_accepted 2"])
         with ns.entered():
             sockets.append(socket.socket(proto=IPPROTO_MPTCP))
