@@ -6,9 +6,9 @@
 #include <charconv>
 #include <chrono>
 
+#include "apps/file_transfer/protocol/wire.h"
 #include "base/printable.h"
 #include "io/clock.h"
-#include "proto/wire/files_channel.h"
 #include "runtime/config/values.h"
 
 namespace ginnel::cli {
@@ -96,8 +96,8 @@ void warn_if_served(Context& context, const Arguments& arguments, const std::str
   print_note(context, arguments,
              "another `ginnel " + arguments.command + "` on this node is already receiving " +
                  std::string(what) +
-                 (channel == wire::kFilesChannel ? "; this one takes over when it exits"
-                                                 : "; they take turns"));
+                 (channel == file_transfer::kChannel ? "; this one takes over when it exits"
+                                                     : "; they take turns"));
 }
 
 std::string sanitize_text(const Context& context, std::string_view text) {
