@@ -126,19 +126,13 @@ class AuthorizationTest : public NodeTest {
       return hubs.size() == 2 && alice_->node->hub_client().has_all_hubs();
     });
   }
-
-  void cut_off_second_hub() {
-    wire_.drop = [this](const Endpoint& from, const Endpoint& to) {
-      return from == kSecondHubEndpoint || to == kSecondHubEndpoint;
-    };
-  }
   void advertise(const LocalIdentity& hub, const records::HubInfo& info) {
     run_for(2s);  // records of the same second would have the same version
     mallory_->send_records({forgery::sign(hub, forgery::header_at(wall()), info)});
   }
-  void count_only_alices_packets() {
-    wire_.tap = [this](const Endpoint& from, const Endpoint& to, ConstBytes) {
-      to_victim_ += from == alice_->host->endpoint && to == kVictimEndpoint;
+  void count_only_alices_packets(const Endpoint& victim) {
+    wire_.tap = [this, victim](const Endpoint& from, const Endpoint& to, ConstBytes) {
+      to_victim_ += from == alice_->host->endpoint && to == victim;
     };
   }
 
@@ -198,15 +192,12 @@ TEST_F(AuthorizationTest, FalseHubEndpointBehindNat64CannotFloodVictim) {
   const auto endpoint = [](const char* address) { return Endpoint{*Address::parse(address), 9}; };
   alice_->node->set_nat64(wire_.now(), path::Nat64::discover({endpoint("64:ff9b::c000:aa")}));
   const Endpoint victim = endpoint("64:ff9b::c612:1");
-  std::size_t sent = 0;
-  wire_.tap = [&](const Endpoint& from, const Endpoint& to, ConstBytes) {
-    sent += from == alice_->host->endpoint && to == victim;
-  };
+  count_only_alices_packets(victim);
   for (const char* name : {"evil-1", "evil-2", "evil-3"})
     mallory_->send_records(forgery::hub_records(enroll(name, Role::kHub).second, victim, wall()));
   run_for(59s);
-  EXPECT_GT(sent, 0u);
-  EXPECT_LE(sent, 20u);
+  EXPECT_GT(to_victim_, 0u);
+  EXPECT_LE(to_victim_, 20u);
 }
 
 // The keys of a lost hub remain valid, so its session could send without a handshake.
@@ -216,9 +207,11 @@ TEST_F(AuthorizationTest, LostHubCannotRedirectItsTrafficToVictim) {
   ASSERT_TRUE(alice_reaches_both_hubs());
 
   run_for(2s);
-  cut_off_second_hub();
+  wire_.drop = [&](const Endpoint& from, const Endpoint& to) {
+    return from == kSecondHubEndpoint || to == kSecondHubEndpoint;
+  };
   mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, wall()));
-  count_only_alices_packets();
+  count_only_alices_packets(kVictimEndpoint);
   for (std::uint64_t call = 0; call < 59; ++call) {
     if (call == 20) {  // with no other address to try, Alice keeps dialing the withdrawn one
       const records::HubInfo withdrawn{crypto::derive_public_key(own.session), {}, {}};
@@ -237,7 +230,7 @@ TEST_F(AuthorizationTest, StopsDialingKeyThatOnlineHubHasWithdrawn) {
   start_peers();
   const LocalIdentity own = start_second_hub("evil");
   ASSERT_TRUE(alice_reaches_both_hubs());
-  count_only_alices_packets();
+  count_only_alices_packets(kVictimEndpoint);
   const auto new_key = [&] {
     return crypto::derive_public_key(make_identity(Role::kHub, identity_.network, rng_).session);
   };
@@ -255,7 +248,7 @@ TEST_F(AuthorizationTest, StopsDialingKeyThatOnlineHubHasWithdrawn) {
 // Alice keeps asking for the certificate of a configured hub while it is silent.
 TEST_F(AuthorizationTest, SilentHubCannotAimCertificateRequestsAtVictim) {
   start_peers();
-  count_only_alices_packets();
+  count_only_alices_packets(kVictimEndpoint);
   hub_->host->down = true;
   advertise(identity_, {hub_->node->self().session_key, {kVictimEndpoint}, {}});
   run_for(59s);
@@ -265,7 +258,7 @@ TEST_F(AuthorizationTest, SilentHubCannotAimCertificateRequestsAtVictim) {
 
 TEST_F(AuthorizationTest, EndpointFromOperatorIsOutsideProbeBudget) {
   start_peers();
-  count_only_alices_packets();
+  count_only_alices_packets(kVictimEndpoint);
   hub_->host->down = true;
   ASSERT_TRUE(wire_.run(60s, [&] { return alice_->node->hub_client().is_lost(); }));
   ASSERT_TRUE(alice_->node->discover_hubs(wire_.now(), {kVictimEndpoint}));
