@@ -163,6 +163,7 @@ class HubClient : Component {
   void detect_move(Session& hub);
   std::optional<Endpoint> last_known_endpoint(const crypto::SessionPublic& key) const;
   bool is_configured_at(const crypto::SessionPublic& key, const Endpoint& at) const;
+  bool is_trusted(const Endpoint& endpoint) const;
   void learn(Instant now, const Id& id, const records::HubInfo& info);
   void drop_hub(Instant now, const crypto::SessionPublic& key, const char* reason);
   void connect_configured(Instant now, std::size_t index);

@@ -178,10 +178,12 @@ void HubClient::dial(Instant now, const crypto::SessionPublic& key,
 }
 
 // A hub that has moved and changed its key may be known only at an endpoint that it advertised
-// earlier. Its certificate is therefore requested there too, but within the probe budget.
+// earlier. Its certificate is therefore requested there too, but within the probe budget. The
+// fetcher keeps an endpoint for a while after the dialer has dropped it, so is_unvalidated() would
+// miss some.
 std::optional<Transmit> HubClient::poll_transmit(Instant now, Bytes slot) {
   while (const auto request = certificate_fetcher_.poll_transmit(now, slot)) {
-    const bool is_probe = request->path == kSocket && is_unvalidated(request->to);
+    const bool is_probe = request->path == kSocket && !is_trusted(request->to);
     if (!is_probe || paths_.consume_probe_budget(now, request->to.address)) return request;
   }
   return std::nullopt;
@@ -222,18 +224,23 @@ void HubClient::handle_key_discovered(Instant now, std::size_t index,
   if (has_moved) connect_learned(now, *former);
 }
 
-// Asks the dialers and not the hubs' records, since a dialer keeps an endpoint that its hub has
-// withdrawn if there is no other.
-bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
+// Returns true if the operator has supplied the endpoint, or a hub has responded there.
+bool HubClient::is_trusted(const Endpoint& endpoint) const {
   const Endpoint original = nat64_.original(endpoint);
   // With DNS64, a configured name resolves to the translated form.
   const auto is_in = [&](const std::vector<Endpoint>& list) {
     return std::ranges::count(list, original) > 0 || std::ranges::count(list, endpoint) > 0;
   };
-  const bool is_trusted = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
+  const bool is_in_config = std::ranges::any_of(configured_, [&](const ConfiguredHub& hub) {
     return is_in(hub.endpoints) || hub.moved_to == original;
   });
-  if (is_trusted || is_in(supplied_) || learned_.is_validated(original)) return false;
+  return is_in_config || is_in(supplied_) || learned_.is_validated(original);
+}
+
+// Asks the dialers and not the hubs' records, since a dialer keeps an endpoint that its hub has
+// withdrawn if there is no other.
+bool HubClient::is_unvalidated(const Endpoint& endpoint) const {
+  if (is_trusted(endpoint)) return false;
   return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
     return std::ranges::count(hub.second->hub.dialer->endpoints, endpoint) > 0;
   });
@@ -328,13 +335,13 @@ void HubClient::refresh_stun_servers(Instant now) {
   std::vector<StunServer> servers;
   for (const auto& [handle, session] : sessions_.hubs()) {
     if (session->hub.dialer->endpoints.empty()) continue;
-    // Unvalidated learned endpoints get handshakes but no STUN.
-    const bool answered =
-        (session->is_to_online_hub() || session->has_key_pair) && session->is_direct();
+    // Unvalidated learned endpoints get handshakes but no STUN, even if the hub answers over TCP.
+    const bool has_answered = session->is_to_online_hub() || session->has_key_pair;
+    const auto current = has_answered ? session->udp_endpoint() : std::nullopt;
     const Endpoint& first = session->hub.dialer->endpoints[0];
-    if (!answered && is_unvalidated(first)) continue;
+    if (!current && is_unvalidated(first)) continue;
     StunServer& server = servers.emplace_back();
-    server.main = answered ? session->udp_endpoint().value_or(first) : first;
+    server.main = current.value_or(first);
     const auto& registration = session->hub.link->registration();
     if (registration) server.probe_port = registration->probe_port;
   }

@@ -6,6 +6,7 @@
 #include "base/testing/vectors.h"
 #include "node/gossip/gossip_authenticator.h"
 #include "node/testing/network.h"
+#include "proto/stun/wire.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/frame_traits.h"
 #include "proto/wire/join.h"
@@ -254,6 +255,39 @@ TEST_F(AuthorizationTest, SilentHubCannotAimCertificateRequestsAtVictim) {
   run_for(59s);
   EXPECT_GT(to_victim_, 0u);
   EXPECT_LE(to_victim_, 20u);
+}
+
+// The requests go on for a while after the hub has replaced the endpoint in its record.
+TEST_F(AuthorizationTest, WithdrawnEndpointStaysInProbeBudget) {
+  start_peers();
+  count_only_alices_packets(kVictimEndpoint);
+  hub_->host->down = true;
+  const crypto::SessionPublic key = hub_->node->self().session_key;
+  advertise(identity_, {key, {kVictimEndpoint}, {}});
+  ASSERT_TRUE(wire_.run(45s, [&] { return to_victim_ == 20; }));
+  advertise(identity_, {key, {kSecondHubEndpoint}, {}});
+  run_for(10s);
+  EXPECT_EQ(to_victim_, 20u);
+}
+
+// STUN needs a UDP endpoint, and a TCP connection says nothing about the advertised ones.
+TEST_F(AuthorizationTest, HubOnTcpCannotAimStunAtVictim) {
+  start_peers();
+  alice_->host->receive = [this](Instant now, const Endpoint& from, Bytes bytes) {
+    alice_->node->handle_datagram(now, from == kSecondHubEndpoint ? kTcp : kSocket, from, bytes);
+  };
+  wire_.tap = [this](const Endpoint&, const Endpoint& to, ConstBytes bytes) {
+    to_victim_ += to == kVictimEndpoint && stun::is_stun(bytes);
+  };
+  const LocalIdentity own = enroll("evil", Role::kHub).second;
+  mallory_->send_records(forgery::hub_records(own, kVictimEndpoint, wall()));
+  run_for(1s);
+  const auto evil = start_impostor(own, *alice_, kSecondHubEndpoint);
+  evil->act_as_hub();
+  evil->send_hello(own.chain, 7);
+  ASSERT_TRUE(alice_reaches_both_hubs());
+  run_for(59s);
+  EXPECT_EQ(to_victim_, 0u);
 }
 
 TEST_F(AuthorizationTest, EndpointFromOperatorIsOutsideProbeBudget) {
