@@ -151,6 +151,9 @@ class HubClient : Component {
     std::optional<crypto::SessionPublic> key;  // from the configuration or the certificate
     std::vector<Endpoint> endpoints;           // resolved from `text`
     std::optional<Endpoint> moved_to;  // its last address, unless that is one of `endpoints`
+    // Where its certificate came from, until it is online. If the key is new, no record leads
+    // there.
+    std::optional<Endpoint> found_at;
     bool wrong_network = false;
     std::optional<crypto::SessionPublic> revoked_key;  // another hub may have the address now
     std::optional<Instant> refetch_at;                 // next certificate request

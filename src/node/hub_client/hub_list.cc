@@ -89,6 +89,7 @@ std::vector<Endpoint> HubClient::candidate_endpoints(const ConfiguredHub& hub) c
       out.push_back(at);
   };
   if (hub.moved_to) add(*hub.moved_to);
+  if (hub.found_at) add(*hub.found_at);
   if (hub.key) std::ranges::for_each(learned_.endpoints_of(*hub.key), add);
   return dialable(out);
 }
@@ -196,6 +197,7 @@ void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstByt
   const auto record = trust_.inspect(found->chain, wall(now));
   if (record && record->id.is_hub()) {
     hub.wrong_network = false;
+    hub.found_at = nat64_.original(from);
     return handle_key_discovered(now, found->hub, record->session_key);
   }
   certificate_fetcher_.pause(found->hub, now + kBadCertificateBackoff);
@@ -300,7 +302,10 @@ void HubClient::refresh_hub_keys(Instant now) {
     if (!hub.key) continue;
     const Session* session = find_by_key(*hub.key);
     const bool online = session && session->is_to_online_hub();
-    if (online) hub.wrong_network = false;
+    if (online) {
+      hub.wrong_network = false;
+      hub.found_at.reset();
+    }
     // No certificate is needed if the hub is online or is this node (a hub may list itself).
     if (online || hub.key == device_.public_key()) {
       hub.refetch_at.reset();

@@ -26,6 +26,7 @@ void HubClient::refresh_hubs(Instant now) {
     if (hub.key && revoked.contains(*hub.key)) {
       // Keeps only the address, so that any valid hub found there is accepted.
       hub.revoked_key = std::exchange(hub.key, std::nullopt);
+      hub.found_at.reset();  // the revoked hub chose it
       hub.refetch_at = now;
     } else if (hub.revoked_key && !hub.key && !revoked.contains(*hub.revoked_key)) {
       hub.key = std::exchange(hub.revoked_key, std::nullopt);

@@ -106,6 +106,22 @@ TEST_F(MovedHubTest, RestartedNodeLearnsAddressFromPeers) {
   EXPECT_TRUE(wire_.run(10s, [&] { return is_registered(*alice_); }));
 }
 
+// Alice is off while the hub changes its key. All that she has is the hub's record with the old
+// key, and a DNS name in it that now resolves to the new address.
+TEST_F(MovedHubTest, FindsHubThatHasAlsoChangedItsKey) {
+  const auto saved = PersistentState::from_records(alice_->disk);
+  alice_->host->down = bob_->host->down = true;
+  const auto old_key = hub_->node->self().session_key;
+  ASSERT_TRUE(hub_->node->certificate().rotate_session_key(wire_.now(),
+                                                           crypto::SessionSecret::generate(rng_)));
+  wire_.run(300s, [] { return false; });  // until the hub no longer accepts the old key
+  ASSERT_NE(hub_->node->self().session_key, old_key);
+
+  alice_ = start(alice_->config, alice_->identity.clone(), next_endpoint(), 6, saved);
+  alice_->node->set_learned_hub_endpoints(wire_.now(), identity_.id(), {kNewEndpoint});
+  EXPECT_TRUE(wire_.run(120s, [&] { return is_registered(*alice_); }));
+}
+
 class SecondHubTest : public NodeTest {
  protected:
   // Alice is configured with only the first hub and discovers the second.
