@@ -116,9 +116,9 @@ bob$ ! {FIND_LEFTOVERS} | grep .
 """
 
 
-def first_block(page, language):
+def first_block(page, language, after=""):
     with open(os.path.join(SOURCE_DIR, page), encoding="utf-8") as file:
-        return re.search(rf"^```{language}\n(.*?)^```$", file.read(), re.M | re.S)[1]
+        return re.search(rf"{after}.*?^```{language}\n(.*?)^```$", file.read(), re.M | re.S)[1]
 
 
 def write_files(directory, packages):
@@ -158,3 +158,19 @@ def test_package_lifecycle(workdir, exit_stack, monkeypatch):
     run_steps(PURGE, "a confirmed purge stops a manually started daemon and removes everything")
     output = sh(f"lintian --allow-root --fail-on error,warning {PACKAGES}/*.deb")
     print("lintian reports no errors or warnings " + output)
+
+
+def test_archive_under_systemd(workdir, exit_stack):
+    """systemd finds the units in /usr/local, so `ginnel up` uses them from the first start."""
+    sh(f"tar -xf {PACKAGES}/*.tar.gz --strip-components=1 -C {workdir}")
+    make_debian(workdir + "/bob", PACKAGES)
+    runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
+    runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
+    sh(f"cp {PACKAGES}/*.tar.gz {runner.workdir}")
+    install = first_block("docs/reference/platforms.md", "sh", after="### Static binary").splitlines()
+    runner.follow(parse_steps("\n".join([
+        "bob$ systemctl is-active ssh   # after a moment",
+        f"bob$ {APT} install acl nftables",
+        *(f"bob$ {line}" for line in install),
+        first_block("README.md", "console").replace("203.0.113.9", "203.0.113.2").strip(),
+        "bob$ systemctl is-active ginnel && getent hosts alice   # after a moment"])))
