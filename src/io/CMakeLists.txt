@@ -12,7 +12,8 @@ else()
     linux/as_owner.cc
     linux/child_process.cc linux/clock.cc linux/disk.cc linux/entropy.cc linux/file.cc
     linux/file_watch.cc linux/fork_guard.cc linux/local_socket.cc linux/netlink.cc
-    linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc linux/path.cc
+    linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc
+    linux/open_untrusted.cc linux/path.cc
     linux/poller.cc linux/port_owner.cc linux/private_socket.cc linux/privileges.cc linux/process.cc
     linux/process_identity.cc linux/routing_rule.cc linux/signals.cc linux/sockets.cc
     linux/subreaper.cc linux/timer.cc linux/tun.cc linux/udp_control.cc linux/udp_socket.cc

@@ -20,6 +20,7 @@
 
 #include "base/assert.h"
 #include "io/as_invoker.h"
+#include "io/linux/open_untrusted.h"
 #include "io/linux/privileges.h"
 #include "io/system_error.h"
 
@@ -34,7 +35,6 @@ constexpr long kSetUids = SYS_setresuid32, kSetGids = SYS_setresgid32, kSetGroup
 constexpr long kSetUids = SYS_setresuid, kSetGids = SYS_setresgid, kSetGroups = SYS_setgroups;
 #endif
 
-constexpr int kSymbolicLinksMax = 40;  // as in path_resolution(7)
 constexpr gid_t kNoGroup = 65534;
 
 // This is global, like the credentials that it describes. A saved uid of 0 would not suffice,

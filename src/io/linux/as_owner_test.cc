@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include "io/as_invoker.h"
 #include "io/file.h"
 #include "io/linux/local_socket.h"
+#include "io/linux/open_untrusted.h"
 #include "io/testing/temporary_directory.h"
 
 namespace ginnel::io {
@@ -89,6 +91,30 @@ TEST_F(ForeignDirectory, LinkIntoProcDoesNotBypassAPrivateDirectory) {
   EXPECT_TRUE(read_file(home_ / "proc"));
   const auto scope = enter();
   EXPECT_FALSE(read_file(home_ / "proc"));
+}
+
+TEST_F(ForeignDirectory, OpeningByComponentsRefusesOnlyLinksInProc) {
+  using std::filesystem::create_symlink;
+  create_symlink("..", home_ / "up");
+  create_symlink("home/", top_ / "slash");
+  create_symlink("loop", top_ / "loop");
+  create_symlink("/proc/self/root" + secret_.string(), home_ / "magic");
+  // Returns the inode, or the negated errno.
+  const auto outcome = [](const Fd& fd) {
+    struct stat status{};
+    return fd && ::fstat(fd.get(), &status) == 0 ? std::int64_t(status.st_ino) : -errno;
+  };
+  for (const int flags : {O_RDONLY, O_PATH}) {
+    for (const char* name : {"secret", "secret/", "secret/x", "home/", "home/link", "slash/link",
+                             "home/up/home/../secret", "home/up", "missing/../secret", "loop"}) {
+      for (const auto& path : {top_ / name, relative(top_) / name}) {
+        const auto expected = outcome(Fd(::open(path.c_str(), flags)));
+        EXPECT_EQ(outcome(open_by_components(path, flags)), expected) << path;
+      }
+    }
+    EXPECT_EQ(outcome(open_by_components(home_ / "magic", flags)), -ELOOP);
+    EXPECT_EQ(outcome(open_by_components("", flags)), -ENOENT);
+  }
 }
 
 TEST_F(ForeignDirectory, OwnerCannotRedirectRootToAnotherSocket) {
