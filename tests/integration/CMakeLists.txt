@@ -70,8 +70,9 @@ if(GINNEL_LIBPYTHON_FOUND)
   target_link_options(sanitized_python PRIVATE LINKER:--no-as-needed)  # the runtime wraps libstdc++
   set(pytest $<TARGET_FILE:sanitized_python> -m pytest)
 endif()
-if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # that guide needs the module in the system's Python
+if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # these need the module in the system's Python
   list(APPEND options_guides --deselect "integration/test_guides.py::test_guide[sockets]"
+    --deselect "integration/test_guides.py::test_guide[service]"
     --deselect integration/test_guides.py::test_pytest_fixture)
 endif()
 if(NOT TARGET ginnel_python)

@@ -75,7 +75,6 @@ def transfer(source, target, size):
         sender.join()
 
 
-@pytest.mark.skipif(SANITIZED, reason="the sanitizer's own memory dominates")
 def test_idle_daemon_is_small_before_and_after_a_transfer(ginnel):
     with lab_network(ginnel, ["portrestricted"]) as (_, mesh):
         hub, peer = mesh.hubs[0], mesh.peers[0]
@@ -83,10 +82,10 @@ def test_idle_daemon_is_small_before_and_after_a_transfer(ginnel):
         peer.cli("config", "set", "tun.queues", str(QUEUES))
         peer.up()
         peer.cli("wait", "--peer", hub.name)
-        assert private_bytes(peer) <= IDLE_BYTES_MAX
+        assert SANITIZED or private_bytes(peer) <= IDLE_BYTES_MAX
         transfer(hub, peer, 16 << 20)
         transfer(peer, hub, 16 << 20)
-        wait_for("the buffers are returned", lambda: private_bytes(peer) <= IDLE_BYTES_MAX)
+        wait_for("the buffers are returned", lambda: SANITIZED or private_bytes(peer) <= IDLE_BYTES_MAX)
 
 
 def test_persistent_device_is_used_with_one_queue(ginnel):
