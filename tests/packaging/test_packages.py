@@ -131,20 +131,30 @@ def write_files(directory, packages):
     sh(f"cd {directory}; cp {packages}/*.deb {SOURCE_DIR}/examples/hello.c .; dpkg-deb -R ginnel_*.deb next")
 
 
+def readme_commands():
+    return first_block("README.md", "console").replace("203.0.113.9", "203.0.113.2").strip()
+
+
+def start_lab(workdir, exit_stack, *downloads):
+    """Unpacks the static program into `workdir`, and boots `bob` with `downloads` in its package cache."""
+    sh(f"tar -xf {PACKAGES}/*.tar.gz --strip-components=1 -C {workdir}")
+    make_debian(workdir + "/bob", PACKAGES, *downloads)
+    runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
+    runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
+    return runner
+
+
 def test_package_lifecycle(workdir, exit_stack, monkeypatch):
     monkeypatch.setattr(guides, "SECONDS", 300)  # apt installs a compiler
-    sh(f"tar -xf {PACKAGES}/*.tar.gz --strip-components=1 -C {workdir}")
+    runner = start_lab(workdir, exit_stack, "nftables", "g++", "cmake", "make")
     print("the static program runs in a root without libraries: " + sh(f"chroot {workdir} /bin/ginnel version"))
-    make_debian(workdir + "/bob", PACKAGES, "nftables", "g++", "cmake", "make")
-    runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
     write_files(runner.workdir, PACKAGES)
-    runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
 
     def run_steps(text, description=""):
         runner.follow(parse_steps(text.strip()))
         print(description)
     run_steps(INSTALL, "apt installs it, and nothing runs yet")
-    run_steps(first_block("README.md", "console").replace("203.0.113.9", "203.0.113.2"), "the README's commands")
+    run_steps(readme_commands(), "the README's commands")
     run_steps(SERVICES, "ginnel.service takes the node over, and ginnel@lab runs beside it")
     run_steps(REPLACED_HOSTS, "names return to a replaced /etc/hosts without a restart")
     for _ in range(5):
@@ -162,15 +172,12 @@ def test_package_lifecycle(workdir, exit_stack, monkeypatch):
 
 def test_archive_under_systemd(workdir, exit_stack):
     """systemd finds the units in /usr/local, so `ginnel up` uses them from the first start."""
-    sh(f"tar -xf {PACKAGES}/*.tar.gz --strip-components=1 -C {workdir}")
-    make_debian(workdir + "/bob", PACKAGES)
-    runner = GuideRunner(LAB, workdir + "/bin/ginnel", exit_stack)
-    runner.hosts["bob"] = Container(workdir + "/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
+    runner = start_lab(workdir, exit_stack)
     sh(f"cp {PACKAGES}/*.tar.gz {runner.workdir}")
     install = first_block("docs/reference/platforms.md", "sh", after="### Static binary").splitlines()
     runner.follow(parse_steps("\n".join([
         "bob$ systemctl is-active ssh   # after a moment",
         f"bob$ {APT} install acl nftables",
         *(f"bob$ {line}" for line in install),
-        first_block("README.md", "console").replace("203.0.113.9", "203.0.113.2").strip(),
+        readme_commands(),
         "bob$ systemctl is-active ginnel && getent hosts alice   # after a moment"])))
