@@ -10,7 +10,7 @@ elseif(METHOD STREQUAL "FetchContent")
   FetchContent_Declare(ginnel SOURCE_DIR ${source})
   FetchContent_MakeAvailable(ginnel)
 else()
-  find_package(ginnel 0.4 REQUIRED)
+  find_package(ginnel 0.5 REQUIRED)
 endif()
 
 get_directory_property(options COMPILE_OPTIONS)
