@@ -19,8 +19,8 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/poller.h"
-#include "node/identity/bootstrap.h"
-#include "node/identity/joiner.h"
+#include "node/core/identity/bootstrap.h"
+#include "node/core/identity/joiner.h"
 #include "node/node.h"
 #include "runtime/outbox.h"
 

@@ -1,6 +1,6 @@
 #include "sim/election/election_checker.h"
 
-#include "node/master/lock_table.h"
+#include "node/coordination/master/lock_table.h"
 
 namespace ginnel::sim {
 

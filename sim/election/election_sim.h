@@ -14,7 +14,7 @@
 #include <memory>
 #include <string>
 
-#include "node/master/lock_client.h"
+#include "node/coordination/master/lock_client.h"
 #include "proto/raft/raft.h"
 #include "sim/election/election_checker.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/writer.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 
 namespace ginnel::sim {
 namespace {

@@ -6,8 +6,8 @@
 #include "base/reader.h"
 #include "base/timers.h"
 #include "base/writer.h"
-#include "node/identity/bootstrap.h"
-#include "node/identity/epoch.h"
+#include "node/core/identity/bootstrap.h"
+#include "node/core/identity/epoch.h"
 #include "sim/world/machine.h"
 
 namespace ginnel::sim {

@@ -17,8 +17,8 @@
 #include <memory>
 #include <string>
 
-#include "node/identity/joiner.h"
-#include "node/kv/simulated_backend.h"
+#include "node/coordination/kv/simulated_backend.h"
+#include "node/core/identity/joiner.h"
 #include "node/node.h"
 #include "sim/nodes/search_sockets.h"
 #include "sim/nodes/virtual_dataplane.h"

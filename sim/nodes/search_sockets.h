@@ -2,7 +2,7 @@
 #pragma once
 #include <map>
 
-#include "node/port_search/socket_command.h"
+#include "node/paths/port_search/socket_command.h"
 #include "sim/world/machine.h"
 
 namespace ginnel::sim {

@@ -6,7 +6,7 @@
 #include "api/node_impl.h"
 #include "api/query_request.h"
 #include "base/drain.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 
 namespace ginnel::api {
 namespace {

@@ -3,7 +3,7 @@
 #include "daemon/dns/dns_server.h"
 #include "io/clock.h"
 #include "node/client_dns.h"
-#include "node/common/reserved_channels.h"
+#include "node/core/reserved_channels.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::daemon {

@@ -1,7 +1,7 @@
 #include "node/node.h"
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 
-#include "node/common/ping_ids.h"
+#include "node/core/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

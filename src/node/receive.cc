@@ -11,7 +11,7 @@
 #include "base/reader.h"
 #include "dataplane/ip_packet.h"
 #include "dataplane/receiver.h"
-#include "node/common/ping_ids.h"
+#include "node/core/ping_ids.h"
 #include "node/node.h"
 #include "proto/wire/frame_traits.h"
 

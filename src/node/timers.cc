@@ -6,7 +6,7 @@
 //   handle_timeout()          processes and wakes expired sessions
 //
 // Only the driver calls these two functions, so they can free what earlier calls have retired.
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 #include "node/node.h"
 
 namespace ginnel::node {

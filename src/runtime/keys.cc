@@ -16,7 +16,7 @@
 #include "io/entropy.h"
 #include "io/file.h"
 #include "io/system_error.h"
-#include "node/common/persistent_state.h"
+#include "node/core/persistent_state.h"
 #include "proto/kv/store.h"
 #include "runtime/config_file.h"
 #include "runtime/kv/sqlite_storage.h"

@@ -11,7 +11,7 @@
 #include "crypto/dh.h"
 #include "io/testing/permissions.h"
 #include "io/testing/temporary_directory.h"
-#include "node/common/persistent_state.h"
+#include "node/core/persistent_state.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"
 #include "runtime/store/enrollment.h"

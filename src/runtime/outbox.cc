@@ -2,7 +2,7 @@
 
 #include "dataplane/sealed_batch.h"
 #include "io/clock.h"
-#include "node/common/sockets.h"
+#include "node/core/sockets.h"
 #include "proto/stun/wire.h"
 
 namespace ginnel::runtime {

@@ -11,7 +11,7 @@
 #include "io/entropy.h"
 #include "io/event_loop.h"
 #include "io/underlay.h"
-#include "node/identity/joiner.h"
+#include "node/core/identity/joiner.h"
 #include "runtime/config/values.h"
 #include "runtime/engine/uplinks.h"
 #include "runtime/outbox.h"

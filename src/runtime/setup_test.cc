@@ -9,7 +9,7 @@
 
 #include "io/testing/permissions.h"
 #include "io/testing/temporary_directory.h"
-#include "node/identity/trust_store.h"
+#include "node/core/identity/trust_store.h"
 #include "proto/wire/token.h"
 #include "runtime/config_file.h"
 #include "runtime/startup_state.h"

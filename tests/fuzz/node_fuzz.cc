@@ -6,7 +6,7 @@
 #include <bit>
 #include <cstring>
 
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 #include "node/node.h"
 #include "node/testing/message_fuzzer.h"
 #include "proto/wire/token.h"

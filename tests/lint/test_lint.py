@@ -62,11 +62,11 @@ def test_layering(lint, path, header, is_violation):
 
 
 @pytest.mark.parametrize("component, line, is_violation", [
-    ("paths", '#include "node/endpoints/local_endpoints.h"', False),
-    ("paths", '#include "node/hub_server/registrar.h"', True),
+    ("paths", '#include "node/paths/endpoints/local_endpoints.h"', False),
+    ("paths", '#include "node/hub/registrar.h"', True),
     ("paths", '#include "node/node.h"', True),
     ("paths", "session.path.mtu_search.reset();", False),
-    ("link", "session.path.mtu_search.reset();", True),
+    ("paths/link", "session.path.mtu_search.reset();", True),
     ("unlisted", "", True),
 ])
 def test_components(lint, component, line, is_violation):
@@ -90,9 +90,9 @@ def test_portability(lint, path, line, is_violation):
 
 
 def test_rules_refer_to_existing_code(lint):
-    for module in [*lint.RULES, *(f"node/{name}" for name in lint.NODE_LAYER_OF if name)]:
+    for module in [*lint.RULES, *(f"node/{name}" for name in lint.NODE_LAYERS if name)]:
         assert (SOURCE_DIR / "src" / module).is_dir() or (SOURCE_DIR / module).is_dir(), module
-    header = (SOURCE_DIR / "src/node/session_state/session.h").read_text()
+    header = (SOURCE_DIR / "src/node/core/session_state/session.h").read_text()
     for member, (_, fields) in lint.SESSION_MEMBERS.items():
         struct = re.search(rf"(Session\w+) {member};", header)[1]
         body = header.split(f"struct {struct} {{")[1].split("\n};")[0]

@@ -5,7 +5,7 @@
 #include "api/broker/endpoints.h"
 #include "base/reader.h"
 #include "base/writer.h"
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 
 namespace ginnel::broker {
 namespace {

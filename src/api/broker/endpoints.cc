@@ -1,6 +1,6 @@
 #include "api/broker/endpoints.h"
 
-#include "node/endpoints/local_endpoints.h"
+#include "node/paths/endpoints/local_endpoints.h"
 
 namespace ginnel::broker {
 

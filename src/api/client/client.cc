@@ -4,7 +4,7 @@
 #include <ginnel/remedy.h>
 
 #include "base/peer_spec.h"
-#include "node/common/reserved_channels.h"
+#include "node/core/reserved_channels.h"
 #include "node/node.h"
 
 namespace ginnel::api {

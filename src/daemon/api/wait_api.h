@@ -4,7 +4,7 @@
 #include <list>
 
 #include "io/event_loop.h"
-#include "node/common/snapshot.h"
+#include "node/core/snapshot.h"
 #include "runtime/api_server/message.h"
 #include "runtime/doc/calls.h"
 

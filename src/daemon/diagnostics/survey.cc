@@ -10,7 +10,7 @@
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
 #include "io/underlay.h"
-#include "node/endpoints/nat_discovery.h"
+#include "node/paths/endpoints/nat_discovery.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/engine/uplinks.h"
 #include "runtime/outbox.h"

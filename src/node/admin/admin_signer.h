@@ -6,7 +6,7 @@
 // owner's records, whatever dates the thief has used. The signer also keeps the chain short enough
 // for a removal to list it, and leaves a quarter of that space to records other than invitations.
 #pragma once
-#include "node/replication/record_service.h"
+#include "node/trust/record_service.h"
 
 namespace ginnel::node {
 

@@ -7,10 +7,10 @@
 // Every command can fail like AdminSigner::check() and sign(). On a peer, a change has reached the
 // network only once RecordService::is_delivered().
 #pragma once
-#include "node/acl/network_rules.h"
 #include "node/admin/admin_signer.h"
+#include "node/coordination/master/election_manager.h"
 #include "node/core/address_pool.h"
-#include "node/master/election_manager.h"
+#include "node/routing/acl/network_rules.h"
 #include "proto/wire/token.h"
 
 namespace ginnel::node {

@@ -1,5 +1,5 @@
 // The policy with complete nodes. See also tests/integration/test_policy.py.
-#include "node/routes/route_policy.h"
+#include "node/routing/routes/route_policy.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/records/audit.h"

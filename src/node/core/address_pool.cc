@@ -1,6 +1,6 @@
 #include "node/core/address_pool.h"
 
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 
 namespace ginnel::node {
 

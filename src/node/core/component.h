@@ -2,14 +2,14 @@
 // other components, and declares each service that it uses (services.h) as a member.
 #pragma once
 #include "base/work_budget.h"
-#include "node/common/clock.h"
-#include "node/common/config.h"
+#include "node/core/clock.h"
+#include "node/core/config.h"
 #include "node/core/directory.h"
+#include "node/core/identity/trust_store.h"
 #include "node/core/idle_tracker.h"
 #include "node/core/outputs.h"
 #include "node/core/services.h"
-#include "node/identity/trust_store.h"
-#include "node/session_state/session_table.h"
+#include "node/core/session_state/session_table.h"
 
 namespace ginnel::node {
 

@@ -10,7 +10,7 @@
 
 #include "base/instant.h"
 #include "base/strong_int.h"
-#include "node/identity/peer_record.h"
+#include "node/core/identity/peer_record.h"
 #include "proto/directory/messages.h"
 #include "proto/wire/network_info.h"
 

@@ -1,6 +1,6 @@
 #include "node/core/events.h"
 
-#include "node/common/reserved_channels.h"
+#include "node/core/reserved_channels.h"
 
 namespace ginnel::node {
 

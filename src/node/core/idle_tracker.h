@@ -8,7 +8,7 @@
 #include <optional>
 #include <utility>
 
-#include "node/common/config.h"
+#include "node/core/config.h"
 
 namespace ginnel::node {
 

@@ -3,9 +3,9 @@
 #pragma once
 #include <ginnel/error.h>
 
-#include "node/common/wg_client_list.h"
-#include "node/identity/trust_store.h"
-#include "node/session_state/session.h"
+#include "node/core/identity/trust_store.h"
+#include "node/core/session_state/session.h"
+#include "node/core/wg_client_list.h"
 #include "proto/acl/rule.h"
 #include "proto/directory/messages.h"
 

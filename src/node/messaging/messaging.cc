@@ -2,7 +2,7 @@
 
 #include <ginnel/remedy.h>
 
-#include "node/common/ping_ids.h"
+#include "node/core/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

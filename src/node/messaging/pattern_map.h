@@ -4,7 +4,7 @@
 #include <map>
 
 #include "node/channels/kcp_send_stream.h"
-#include "node/common/reserved_channels.h"
+#include "node/core/reserved_channels.h"
 
 namespace ginnel::node {
 

@@ -1,7 +1,7 @@
 // Path MTU discovery. A session without a path agent uses padded PINGs.
 #include <algorithm>
 
-#include "node/common/ping_ids.h"
+#include "node/core/ping_ids.h"
 #include "node/paths/path_manager.h"
 #include "proto/wire/ping.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include "node/common/ping_ids.h"
+#include "node/core/ping_ids.h"
 
 namespace ginnel::node {
 namespace {

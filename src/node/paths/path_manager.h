@@ -6,10 +6,10 @@
 // a loop, and all of them share one ProbeBudget and one MeasurementBudget. See
 // docs/design/paths.md.
 #pragma once
-#include "node/common/route.h"
-#include "node/common/snapshot.h"
 #include "node/core/component.h"
-#include "node/endpoints/local_endpoints.h"
+#include "node/core/route.h"
+#include "node/core/snapshot.h"
+#include "node/paths/endpoints/local_endpoints.h"
 #include "proto/wire/ping.h"
 
 namespace ginnel::node {

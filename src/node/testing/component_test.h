@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "node/core/component.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 
 namespace ginnel::node {
 

@@ -1,6 +1,6 @@
 // Builds the records and certificates that the holder of a key could sign, entitled to or not.
 #pragma once
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 #include "proto/records/codec.h"
 #include "proto/records/replicator.h"
 

@@ -9,8 +9,8 @@
 #include <set>
 
 #include "base/drain.h"
-#include "node/common/sockets.h"
-#include "node/identity/local_identity.h"
+#include "node/core/identity/local_identity.h"
+#include "node/core/sockets.h"
 #include "node/testing/channels_path.h"
 #include "node/testing/forgery.h"
 #include "proto/directory/messages.h"

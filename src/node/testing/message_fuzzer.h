@@ -2,7 +2,7 @@
 #pragma once
 #include <functional>
 
-#include "node/session/authorization.h"
+#include "node/sessions/authorization.h"
 #include "node/testing/impostor.h"
 #include "proto/path/wire.h"
 #include "proto/raft/conf_change.h"

@@ -10,8 +10,8 @@
 #include <functional>
 
 #include "base/drain.h"
-#include "node/identity/bootstrap.h"
-#include "node/identity/joiner.h"
+#include "node/core/identity/bootstrap.h"
+#include "node/core/identity/joiner.h"
 #include "node/node.h"
 #include "node/testing/impostor.h"
 

@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "node/session/authorization.h"
+#include "node/sessions/authorization.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/directory/messages.h"

@@ -1,6 +1,6 @@
 // How a node treats each type of frame, whatever its content. The table is in frame_traits.cc.
 // Who may send a frame depends on roles that this layer does not know, and is decided by
-// node/session/authorization.h.
+// node/sessions/authorization.h.
 #pragma once
 #include "proto/wire/frame.h"
 

@@ -3,7 +3,7 @@
 #include <ginnel/remedy.h>
 
 #include "io/clock.h"
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 #include "runtime/admin/calls.h"
 #include "runtime/local_api/error_document.h"
 

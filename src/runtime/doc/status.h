@@ -3,7 +3,7 @@
 #pragma once
 #include <ginnel/types.h>
 
-#include "node/common/snapshot.h"
+#include "node/core/snapshot.h"
 #include "runtime/doc/omitted.h"
 #include "runtime/portmap/report.h"
 

@@ -4,7 +4,7 @@
 #pragma once
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
-#include "node/hub_client/lan_discovery.h"
+#include "node/paths/hub_client/lan_discovery.h"
 #include "runtime/engine/host_network.h"
 
 namespace ginnel::runtime {

@@ -5,7 +5,7 @@
 
 #include "io/event_loop.h"
 #include "io/punched_sockets.h"
-#include "node/port_search/socket_command.h"
+#include "node/paths/port_search/socket_command.h"
 
 namespace ginnel::runtime {
 

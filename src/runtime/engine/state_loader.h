@@ -2,7 +2,7 @@
 #pragma once
 #include <ginnel/id.h>
 
-#include "node/common/persistent_state.h"
+#include "node/core/persistent_state.h"
 #include "runtime/store/database.h"
 
 namespace ginnel::runtime {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "node/common/persistent_state.h"
+#include "node/core/persistent_state.h"
 
 namespace ginnel::runtime {
 

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "io/event_loop.h"
-#include "node/kv/kv_server.h"
+#include "node/coordination/kv/kv_server.h"
 
 namespace ginnel::kv {
 

@@ -6,7 +6,7 @@
 #include "crypto/sign.h"
 #include "io/as_invoker.h"
 #include "io/clock.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 #include "proto/records/codec.h"
 #include "proto/wire/network_defaults.h"
 #include "runtime/config/ports.h"

@@ -1,6 +1,6 @@
 // Reads and writes a node's identity and ginnel.toml for `init` and `join`.
 #pragma once
-#include "node/identity/local_identity.h"
+#include "node/core/identity/local_identity.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/shared_secret.h"
 #include "runtime/config/config.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
-#include "node/hub_client/hub_diagnosis.h"
+#include "node/paths/hub_client/hub_diagnosis.h"
 #include "runtime/config/ports.h"
 #include "runtime/doc/command_hints.h"
 #include "runtime/status/subjects.h"

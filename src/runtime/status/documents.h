@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "node/common/snapshot.h"
 #include "node/core/events.h"
+#include "node/core/snapshot.h"
 #include "proto/path/uplink.h"
 #include "runtime/doc/status.h"
 #include "runtime/local_api/page.h"

@@ -1,6 +1,6 @@
 #include "runtime/status/kv_status.h"
 
-#include "node/kv/kv_service.h"
+#include "node/coordination/kv/kv_service.h"
 #include "runtime/doc/command_hints.h"
 #include "runtime/status/subjects.h"
 

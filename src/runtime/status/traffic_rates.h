@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "node/common/snapshot.h"
 #include "node/core/directory.h"
+#include "node/core/snapshot.h"
 #include "runtime/status/rate_history.h"
 
 namespace ginnel {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/drain.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 
 namespace ginnel::node {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/drain.h"
 #include "base/timers.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 #include "node/node.h"
 #include "proto/wire/frame.h"
 

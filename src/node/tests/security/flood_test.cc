@@ -9,7 +9,7 @@
 
 #include "base/testing/sweep.h"
 #include "crypto/testing/memo.h"
-#include "node/kv/simulated_backend.h"
+#include "node/coordination/kv/simulated_backend.h"
 #include "node/testing/administered_network.h"
 #include "proto/swim/metadata/wire.h"
 #include "proto/wire/channel_set.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "node/identity/epoch.h"
+#include "node/core/identity/epoch.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -11,7 +11,7 @@
 #pragma once
 #include <memory>
 
-#include "node/identity/local_identity.h"
+#include "node/core/identity/local_identity.h"
 #include "node/testing/channels_path.h"
 #include "proto/relay/wire.h"
 #include "proto/wire/fragment.h"

@@ -20,7 +20,7 @@
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "io/udp_socket.h"
-#include "node/identity/bootstrap.h"
+#include "node/core/identity/bootstrap.h"
 #include "node/node.h"
 #include "outsider.h"
 #include "proc_stats.h"

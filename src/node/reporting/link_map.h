@@ -1,0 +1,28 @@
+// The network's link topology, for `ginnel map`. Hubs assemble it from link reports; peers query a
+// hub.
+#pragma once
+#include "node/core/component.h"
+#include "node/hub/registrar.h"
+#include "proto/wire/link_map.h"
+
+namespace ginnel::node {
+
+class LinkMap : Component {
+ public:
+  LinkMap(const NodeContext& node, const Registrar& hub) : Component(node), hub_(hub) {}
+
+  // Returns the responding hub, possibly this node. LinksReceived follows. Fails with
+  // kHubUnreachable.
+  Result<Id, Error> request();
+
+  void handle_request(Instant now, Session& session);
+  void handle_response(const Session& session, ConstBytes body);
+
+ private:
+  wire::Links collect_links() const;
+
+  const Registrar& hub_;
+  std::optional<Id> pending_hub_;
+};
+
+}  // namespace ginnel::node
