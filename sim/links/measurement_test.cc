@@ -422,17 +422,6 @@ TEST_P(MeasuringTcp, PolicedLegToRelayMoves) {
   expect_move(transfer(peers_[0], home_));
 }
 
-// Compatibility with 0.3: it has no such trial.
-TEST_P(MeasuringTcp, IsNotTriedWithPreviousRelease) {
-  start_policed(NatKind::kOpen);
-  transfer(home_, peers_[0]);
-  run(2s);
-  session(home_, peers_[0]).hello.set_negotiated({.version = 4});
-  session(peers_[0], home_).hello.set_negotiated({.version = 4});
-  run(25s);
-  EXPECT_EQ(peer_dials_, 0);
-}
-
 TEST_P(MeasuringTcp, IsNotTriedOnFullLink) {
   start({.access = {.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 12'000},
          .nat = NatKind::kOpen,

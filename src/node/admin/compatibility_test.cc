@@ -9,6 +9,8 @@
 namespace ginnel::node {
 namespace {
 
+constexpr std::uint8_t kVersionOf03 = 4;
+
 class MixedReleases : public AdministeredNetwork {
  protected:
   void SetUp() override {
@@ -31,6 +33,7 @@ class MixedReleases : public AdministeredNetwork {
   }
   void send_hello(Impostor& from, const LocalIdentity& identity, std::uint8_t version) {
     wire::Hello hello;
+    hello.version_min = kVersionOf03;  // as both 0.3 and 0.4 send it
     hello.version_max = version;
     hello.certificate_accepted = true;
     hello.epoch = static_cast<std::uint64_t>(wall().ns);
@@ -48,6 +51,12 @@ class MixedReleases : public AdministeredNetwork {
     wait(1s);
     node.on_frame = nullptr;
     return has_response;
+  }
+  bool has_warned_of_an_old_release() const {
+    return std::ranges::any_of(hub_->events, [](const Event& event) {
+      const auto* notice = std::get_if<Notice>(&event);
+      return notice && notice->text.ends_with("is older than 0.4");
+    });
   }
   LocalIdentity enroll_without_starting(const std::string& token) {
     LocalIdentity out = make_identity(Role::kPeer, identity_.network, rng_);
@@ -140,7 +149,6 @@ TEST_F(MixedReleases, OwnerSelectorsNeedTheLevel) {
   EXPECT_FALSE(reaches("hub", "admin"));  // neither has an owner
 }
 
-// 0.3 would drop the whole policy, and keep enforcing the previous rules.
 TEST_F(MixedReleases, DnsWildcardsNeedTheLevel) {
   watch_limit_ = 0;
   const records::Policy record{.dns = {.records = {{"*.a.example", {Address::v4(10, 1, 0, 8)}}}}};
@@ -153,34 +161,50 @@ TEST_F(MixedReleases, DnsWildcardsNeedTheLevel) {
   EXPECT_EQ(at("alice").dns(), record.dns);
 }
 
-TEST_F(MixedReleases, OldNodeIsRefusedAfterTheRaiseAndReturnsByUpgrading) {
+TEST_F(MixedReleases, OldNodeIsRefusedAndReturnsByUpgrading) {
   const LocalIdentity identity = enroll_without_starting(invite());
-  const auto before = connect(identity, wire::kWireVersionMin);
-  EXPECT_TRUE(is_accepted(*before));
-  raise_level();
-  EXPECT_FALSE(is_accepted(*before));
-  const auto after = connect(identity, wire::kWireVersionMin);
-  EXPECT_THAT(after->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
-  EXPECT_FALSE(is_accepted(*after));
-  send_hello(*after, identity, wire::kWireVersion);
-  EXPECT_TRUE(is_accepted(*after));
+  const auto node = connect(identity, kVersionOf03);
+  EXPECT_THAT(node->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
+  EXPECT_FALSE(is_accepted(*node));
+  EXPECT_TRUE(has_warned_of_an_old_release());
+  send_hello(*node, identity, wire::kWireVersion);
+  EXPECT_TRUE(is_accepted(*node));
   // A rollback must not inherit the session.
-  send_hello(*after, identity, wire::kWireVersionMin);
-  EXPECT_FALSE(is_accepted(*after));
+  send_hello(*node, identity, kVersionOf03);
+  EXPECT_FALSE(is_accepted(*node));
 }
 
-TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
+// Both levels accept the same versions at present, so the test has to set an older one.
+TEST_F(MixedReleases, RaiseEndsTheSessionsOfOldNodes) {
+  const LocalIdentity identity = enroll_without_starting(invite());
+  const auto node = connect(identity, wire::kWireVersion);
+  ASSERT_TRUE(is_accepted(*node));
+  at("hub").sessions().find(identity.id())->hello.set_negotiated({kVersionOf03});
   raise_level();
-  const std::string text = invite();
-  const wire::Token token = *wire::parse_token(text);
-  const LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
-  const ByteVector enrollment = records::encode(records::sign_enrollment(
-      *records::parse_records(token.records).back(), token.secret, identity.identity, "old"));
-  const auto joiner = start_impostor(identity, *hub_, next_endpoint());
-  joiner->send(wire::Join{token.records, enrollment});
-  wait(2s);
-  EXPECT_THAT(joiner->rejections(), ::testing::ElementsAre(wire::RejectCode::kVersion));
-  EXPECT_TRUE(add("carol", text, "hub"));
+  EXPECT_FALSE(is_accepted(*node));
+}
+
+// Both 0.3 and 0.4 write JOIN in version 4, so only the HELLO before it tells them apart.
+TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
+  const wire::Token token = *wire::parse_token(invite());
+  const auto join_as = [&](const char* name, std::uint8_t version) {
+    const LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+    const ByteVector enrollment = records::encode(records::sign_enrollment(
+        *records::parse_records(token.records).back(), token.secret, identity.identity, name));
+    const auto joiner = start_impostor(identity, *hub_, next_endpoint());
+    wire::Hello hello;
+    hello.version_min = kVersionOf03;
+    hello.version_max = version;
+    joiner->send(hello);
+    joiner->send(wire::Join{token.records, enrollment, kVersionOf03});
+    wait(2s);
+    return joiner->rejections();
+  };
+  EXPECT_THAT(join_as("old", kVersionOf03), ::testing::ElementsAre(wire::RejectCode::kVersion));
+  EXPECT_TRUE(has_warned_of_an_old_release());
+  const std::size_t members = at("hub").registry().members().size();
+  EXPECT_THAT(join_as("new", wire::kWireVersion), ::testing::IsEmpty());
+  EXPECT_EQ(at("hub").registry().members().size(), members + 1);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 
 namespace ginnel::node {
 
-// The first release that can read a level.
+// The oldest release that can read a level, and that this one still works with.
 struct LevelRequirement {
   std::pair<unsigned, unsigned> release;  // major and minor
   std::uint8_t wire_version = 0;
@@ -19,15 +19,15 @@ struct LevelRequirement {
 
 // `level` must be from kBaseLevel to kNewestLevel.
 constexpr LevelRequirement requirement_of(records::Level level) {
-  constexpr std::array kRequirements = {LevelRequirement{{0, 3}, 4}, LevelRequirement{{0, 4}, 5}};
+  constexpr std::array kRequirements = {LevelRequirement{{0, 4}, 5}, LevelRequirement{{0, 4}, 5}};
   static_assert(kRequirements.size() == records::kNewestLevel - records::kBaseLevel + 1);
   return kRequirements.at(level - records::kBaseLevel);
 }
 
 // The text of the rejection of a node that is too old, which prints it as it is.
 inline std::string too_old_text(records::Level level) {
-  return "the network is at level " + std::to_string(level) + ", which needs ginnel " +
-         requirement_of(level).release_text() + " or later; upgrade this node";
+  return "the network needs ginnel " + requirement_of(level).release_text() +
+         " or later; upgrade this node";
 }
 
 }  // namespace ginnel::node

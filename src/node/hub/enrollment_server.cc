@@ -39,9 +39,13 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
     return Fail(Rejection{RejectCode::kVersion, "the hub runs a different version of ginnel"});
   // Checked first, so that the token still works after the upgrade.
   const std::uint8_t version = std::max(join->version, session.hello.negotiated().version);
-  if (version < requirement_of(records_.level()).wire_version)
+  if (version < requirement_of(records_.level()).wire_version) {
+    out_.warn_rate_limited(now, next_warning_, "",
+                           "refused to enroll a node: its release of Ginnel is older than " +
+                               requirement_of(records_.level()).release_text());
     return Fail(Rejection{RejectCode::kVersion,
                           too_old_text(records_.level()) + ", and use the same token"});
+  }
   // The record may be the cancellation of this token.
   if (records_.is_blocked())
     return Fail(Rejection{RejectCode::kVersion,

@@ -95,17 +95,6 @@ TEST_F(HealthReportsTest, ReportsConvergeAfterOutagesAndRestarts) {
   }
 }
 
-// Release 0.3 would reject the whole report.
-TEST_F(HealthReportsTest, AHubOfThePreviousReleaseGetsNoSubjects) {
-  Reporter& router = routers_.front();
-  Session& session = *router.host->node->sessions().find(hub_->node->self().id);
-  session.hello.set_negotiated({wire::kWireVersionMin});
-  router.problems = {{"E_DISK", true, "full", "node a"}};
-  run_seconds(2);
-  EXPECT_EQ(*hub_->node->health().problems_of(router.id()),
-            (HealthReports::Problems{{"E_DISK", true, "full"}}));
-}
-
 TEST_F(HealthReportsTest, ManyProblemsOfOneKindDoNotHideAnother) {
   Reporter& router = routers_.front();
   router.problems.assign(100, {"E_FORWARDING", false, std::string(5000, 'x')});

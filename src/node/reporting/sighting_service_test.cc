@@ -43,19 +43,6 @@ TEST_F(SightingServiceTest, AdminSeesEveryNodeThroughAnyHubThatItReaches) {
   EXPECT_FALSE(service.find(now(), id_of("n2"))) << "nothing is pushed, so old results expire";
 }
 
-// Release 0.3 would reject the whole page.
-TEST_F(SightingServiceTest, AnAdminOfThePreviousReleaseGetsNoSubjects) {
-  at("hub").health().set_problems({{"E_DISK", true, "full", "hub hub"}});
-  wait(2s);
-  for (const auto& [name, machine] : machines_) {
-    Session* session = at(name).sessions().find(id_of("admin"));
-    if (session) session->hello.set_negotiated({wire::kWireVersionMin});
-  }
-  const auto seen = fetch("admin").find(now(), id_of("hub"));
-  ASSERT_TRUE(seen);
-  EXPECT_EQ(seen->problems, (HealthReports::Problems{{"E_DISK", true, "full"}}));
-}
-
 TEST_F(SightingServiceTest, HubsRespondOnlyToAdmins) {
   ASSERT_TRUE(add("bob", invite()));
   appoint("bob");

@@ -87,9 +87,13 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
   hub_client_.set_rejection(session, RejectCode::kVersion);
   out_.forwarding_changed(session.handle);
   const bool is_peer_newer = hello.version_min > wire::kWireVersion;
-  if (session.id && !is_peer_newer) {
-    out_.warn_rate_limited(now, session.next_notice, "",
-                           session.id->text() + " is too old for the network level",
+  const auto certificate = records::parse_certificate(hello.chain);
+  if (certificate && !is_peer_newer) {
+    // The certificate is not verified, so all unknown peers share one rate limit.
+    out_.warn_rate_limited(now, session.id ? session.next_notice : next_version_warning_, "",
+                           "refused " + certificate->id().text() +
+                               ": its release of Ginnel is older than " +
+                               requirement_of(records_.level()).release_text(),
                            Remedy::kShowLevel);
   }
   reject(session, {RejectCode::kVersion,

@@ -77,6 +77,7 @@ class HelloHandler : Component {
   CertificateManager& certificate_;
   Deregistration& deregistration_;
   RecordService& records_;
+  Instant next_version_warning_;
 };
 
 }  // namespace ginnel::node

@@ -18,10 +18,9 @@
 
 namespace ginnel::wire {
 
-// Version 5 adds the trial of TCP, and states that the node can read network level 2.
+// The version of release 0.4 and later.
 inline constexpr std::uint8_t kWireVersion = 5;
-// Compatibility with 0.3: its version.
-inline constexpr std::uint8_t kWireVersionMin = 4;
+inline constexpr std::uint8_t kWireVersionMin = 5;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Bits of Hello::features that describe the sender, and are therefore not negotiated.
@@ -56,7 +55,7 @@ struct Negotiated {
   std::uint64_t features = 0;  // supported by both sides
 
   // Compatibility with 0.3: false if one side runs that release, or before the HELLOs.
-  constexpr bool is_current() const { return version > kWireVersionMin; }
+  constexpr bool is_current() const { return version >= kWireVersionMin; }
 };
 std::optional<Negotiated> negotiate(const Hello& local, const Hello& remote);
 

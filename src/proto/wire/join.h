@@ -13,6 +13,9 @@
 
 namespace ginnel::wire {
 
+// Compatibility with 0.4: its oldest version, in which it therefore writes JOIN.
+inline constexpr std::uint8_t kJoinVersionMin = 4;
+
 // Anyone may replay it, since it only ever enrolls the identity that signed it. Borrows its bytes.
 struct Join {
   static constexpr FrameType kType = FrameType::kJoin;

@@ -15,9 +15,9 @@ TEST(Join, RoundTripsAndRejectsOtherSizesAndVersions) {
   expect_round_trip(bytes, parse_join);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     EXPECT_FALSE(parse_join(ConstBytes(bytes).first(size))) << size;
-  bytes[0] = std::byte{kWireVersion};
+  bytes[0] = std::byte{kJoinVersionMin};
   expect_round_trip(bytes, parse_join);
-  for (const int version : {kWireVersionMin - 1, kWireVersion + 1}) {
+  for (const int version : {kJoinVersionMin - 1, kWireVersion + 1}) {
     bytes[0] = static_cast<std::byte>(version);
     EXPECT_EQ(parse_join(bytes).error(), Drop::kBadVersion);
   }

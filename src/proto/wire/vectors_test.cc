@@ -88,13 +88,13 @@ TEST_F(Vectors, Token) {
 
 TEST_F(Vectors, Session) {
   Hello hello;
-  hello.version_max = 4;
+  hello.version_min = hello.version_max = 4;  // a released vector never changes
   hello.epoch = 0x1000;
   hello.chain = chain_;
   expect_frame("HELLO with the node's chain", hello);
   hello.chain = {};
   expect_frame("HELLO without a certificate", hello);
-  expect_frame("JOIN", Join{bytes_of("records"), bytes_of("enrollment")});
+  expect_frame("JOIN", Join{bytes_of("records"), bytes_of("enrollment"), 4});
   expect_frame("JOINED", Joined{bytes_of("records")});
   expect_frame("REJECTED", Rejected{FrameType::kJoin, RejectCode::kTokenUsed, "token used"});
   expect_frame("REJECTED, busy", Rejected{FrameType::kJoin, RejectCode::kBusy, "busy", 1500});

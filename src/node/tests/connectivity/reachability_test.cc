@@ -316,20 +316,6 @@ TEST_F(PolicyRoutes, RouterRelaysOnlyTheQueriesThatTheClientCouldSend) {
   EXPECT_FALSE(relays("hub", "tablet", exit, {})) << "not an exit node";
 }
 
-// Compatibility with 0.3.
-TEST_F(PolicyRoutes, VerdictKnowsWhatThePreviousReleaseIgnores) {
-  using ::testing::HasSubstr;
-  advertised_ = {{"paris", {kParis}}, {"rome", {kRome}}};
-  apply({.routes = {{selectors_of({"*"}), {kParis, kRome}, selectors_of({"role=router"})}}});
-  for (const char* from : {"pc", "rome"}) EXPECT_TRUE(verdict(from, "192.168.7.9").is_reachable());
-  for (const char* name : {"rome", "laptop"})
-    at("hub").sessions().find(at(name).self().id)->hello.set_negotiated({wire::kWireVersionMin});
-  EXPECT_THAT(verdict("pc", "192.168.7.9").route_problem, HasSubstr("gateway is of release 0.3"));
-  EXPECT_THAT(verdict("rome", "192.168.7.9").route_problem, HasSubstr("it is of release 0.3"));
-  EXPECT_TRUE(verdict("pc", "192.168.8.9").is_reachable());
-  EXPECT_TRUE(verdict("laptop", "192.168.7.9").is_reachable());
-}
-
 TEST_F(PolicyRoutes, VerdictNamesARangeThatARoutersOwnOneHides) {
   const Prefix wide = subnet("192.168.0.0/16");
   advertised_ = {{"paris", {wide}}, {"rome", {kRome}}};

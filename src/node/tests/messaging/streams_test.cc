@@ -498,23 +498,6 @@ TEST_F(StreamsTest, OwnPortDeliversEverythingOrFails) {
   EXPECT_GT(complete, 0);
 }
 
-// Compatibility with 0.3.
-TEST_F(StreamsTest, PortsOfThePreviousReleaseFailAtOnce) {
-  serve_and_open();
-  bob_->node->streams().subscribe("tcp:80");
-  std::uint64_t call = 1;
-  const auto error_of = [&](std::string_view channel) {
-    alice_->node->streams().open(wire_.now(), ++call, "bob", channel, 10s);
-    if (!run(1s, [&] { return opened(*alice_, call) != nullptr; })) return Errc::kTimeout;
-    return opened(*alice_, call)->stream.error().code;
-  };
-  bob_->node->sessions().find(b_.peer)->hello.set_negotiated({wire::kWireVersionMin});
-  EXPECT_EQ(error_of("tcp:80"), Errc::kNotServed);
-  EXPECT_EQ(error_of("ginnel.tcp:10.0.0.1:80"), Errc::kNotServed);
-  alice_->node->sessions().find(a_.peer)->hello.set_negotiated({wire::kWireVersionMin});
-  EXPECT_EQ(error_of("tcp:80"), Errc::kVersion);
-}
-
 TEST_F(StreamsTest, TransfersIntactOverLossyPath) {
   serve_and_open();
   int sent = 0;
