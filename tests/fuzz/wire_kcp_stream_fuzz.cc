@@ -95,8 +95,6 @@ void check_parcel(ConstBytes body) {
   GINNEL_ASSERT(equal(prefix, body.first(body.size() - parcel->payload.size())));
   GINNEL_ASSERT(encode_headers(decode_headers(parcel->headers)) == parcel->headers);
   if (!parcel->header.deadline_ms) {
-    const auto [with, without] = partition_by_headers(parcel->payload);
-    GINNEL_ASSERT(with.size() + without.size() == parcel->payload.size() && !has_headers(without));
     GINNEL_ASSERT(skip_messages(parcel->payload, count_messages(parcel->payload)).empty());
   }
   GINNEL_ASSERT(parcel->header.deadline_ms || count_messages(parcel->payload) > 0);

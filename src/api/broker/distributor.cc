@@ -333,8 +333,7 @@ void Distributor::deliver(Instant now, OpenParcel next,
                     .durable = parcel.durable,
                     .buffer = parcel.buffer,
                     .offset = parcel.buffer->size() - data.size(),
-                    .headers = parcel.headers,
-                    .accepts_headers = parcel.accepts_headers});
+                    .headers = parcel.headers});
   }
 }
 

@@ -202,7 +202,7 @@ struct Deliver {
   Payload buffer;
   std::uint64_t offset = 0;
   std::string headers = {};     // of a call, as a header block
-  bool accepts_headers = true;  // see node::IncomingParcel
+  bool accepts_headers = true;  // Compatibility with 0.4: its programs read this
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
 // The sender has lost its access, so the client must decline its queued deliveries.

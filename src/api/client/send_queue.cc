@@ -58,12 +58,6 @@ Result<void, Error> SendQueue::reply(const broker::Deliver& request, std::uint64
   if (executor_->is_forked()) return Fail(node_closed_error());
   if (is_success && reply.data.size() > wire::kMessageBytesMax)
     return Fail(Error{Errc::kTooLarge, "reply exceeds 16 MiB", ""});
-  // Compatibility with 0.3: the requester would take such a reply for a failure.
-  if (!reply.headers.empty() && !request.accepts_headers) {
-    return Fail(Error{Errc::kVersion,
-                      "the requester runs release 0.3, which cannot receive headers",
-                      "upgrade that node, or reply without headers"});
-  }
   Guard lock(mutex_);
   if (error_) return Fail(*error_);
   if (connection != connection_)

@@ -29,7 +29,7 @@ struct AckCompleted {
   std::string peer_text;       // as given by the caller
   std::optional<Error> error;  // unset if an application received the message
   bool was_delivered = false;  // a handler had the message, despite the error
-  bool is_rejected = false;    // permanently: by the handler, or because of its headers
+  bool is_rejected = false;    // by the handler, permanently
 };
 // A consumer has credit for a durable message; see Outgoing::reports_acceptance.
 struct DurableAccepted {

@@ -9,11 +9,9 @@
 namespace ginnel::node {
 namespace {
 
-// Compatibility with 0.3: such a consumer grants no credit, so it gets a fixed window.
-constexpr std::uint32_t kFixedJobWindow = 16;
 // A consumer reports on each durable message every kJobReportInterval.
 constexpr Nanoseconds kJobReportTimeout = 1min;
-// For a named peer, where sending again rarely helps, and for a consumer that sends no reports.
+// For a named peer, where sending again rarely helps.
 constexpr Nanoseconds kJobStallTimeout = 1h;
 // A consumer that has rejected a job gets no more for this time, unless it grants credit.
 constexpr Nanoseconds kRejectionPause = 1s;
@@ -35,7 +33,6 @@ void prefer(auto& items, const auto& predicate) {
 // which makes it do so.
 JobCredit MessageSender::unused_credit(const Flow& flow) {
   JobCredit credit{1, 1};
-  if (runs_previous_release(flow.peer)) credit.limit = kFixedJobWindow;
   if (const auto it = durable_flows_.find(flow); it != durable_flows_.end())
     credit = it->second.credit.value_or(credit);
   const auto* parcels = table_.find_flow(flow.peer, flow.key);
@@ -145,8 +142,7 @@ void MessageSender::track_durable(Instant now, Parcel& parcel) {
   if (parcel.is_to_any()) recall_at_ = recall_at_.value_or(now + kRecallDelay);
   if (!std::exchange(parcel.reports_acceptance, false)) return;
   // A named peer's messages are sent regardless of its credit, which only paces their outbox.
-  const bool is_known = state.credit || runs_previous_release(flow.peer);
-  if (parcel.is_to_any() || (is_known && unused_credit(flow).limit > 0)) {
+  if (parcel.is_to_any() || (state.credit && unused_credit(flow).limit > 0)) {
     emit(DurableAccepted{parcel.call});
   } else {
     std::erase_if(state.unaccepted, [this](std::uint64_t id) { return !table_.find(id); });
@@ -159,10 +155,7 @@ void MessageSender::track_durable(Instant now, Parcel& parcel) {
 // Returns the unused credit of the consumers that have a free slot.
 std::size_t MessageSender::idle_capacity(Instant now, const Parcel& job) {
   Consumers consumers = subscriptions_.candidates(now, job.peer_text, job.key());
-  std::erase_if(consumers, [&](const auto& node) {
-    // Compatibility with 0.3: such a consumer cannot take a job with headers, however idle it is.
-    return node.has_clock_conflict || (!job.headers.empty() && runs_previous_release(node.id));
-  });
+  std::erase_if(consumers, [](const auto& node) { return node.has_clock_conflict; });
   prefer_healthy(now, job, consumers);
   std::size_t capacity = 0;
   for (const ChannelDirectory::Listener& node : consumers) {
@@ -181,8 +174,7 @@ void MessageSender::recall_jobs(Instant now) {
   for (auto it = table_.all().rbegin(); it != table_.all().rend(); ++it) {
     const auto& [id, job] = *it;
     if (!job.durable || !job.is_to_any() || job.state != State::kSent) continue;
-    // A job whose handler has started cannot come back, and release 0.3 does not know RECALL.
-    if (job.was_delivered || runs_previous_release(job.peer)) continue;
+    if (job.was_delivered) continue;  // its handler has started
     const auto [capacity, is_new] = capacities.try_emplace({job.peer_text, job.channel});
     if (is_new) capacity->second = idle_capacity(now, job);
     if (capacity->second > 0 && recall(now, *table_.find(id))) --capacity->second;
@@ -233,12 +225,11 @@ bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlo
   const auto backlog = table_.of_flow(*parcels);
   update_progress(now, *backlog.front(), state.progress);
   for (Parcel* parcel : backlog) {
-    const bool expects_reports = parcel->is_to_any() && !runs_previous_release(flow.peer);
+    const Nanoseconds timeout = parcel->is_to_any() ? kJobReportTimeout : kJobStallTimeout;
     // A message that was never reported may still be in transit, or wait in the KCP stream behind
     // others. Any progress of its flow then counts for it.
     const Instant since = parcel->reported_at.value_or(state.progress.last_progress);
-    if (!parcel->durable || now - since < (expects_reports ? kJobReportTimeout : kJobStallTimeout))
-      continue;
+    if (!parcel->durable || now - since < timeout) continue;
     withdraw(*parcel);
     time_out(now, *parcel);
   }

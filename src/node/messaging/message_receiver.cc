@@ -166,8 +166,7 @@ std::optional<IncomingParcel> MessageReceiver::read(Instant now, const Flow& flo
                        .buffer = buffer,
                        .data = parcel->payload,
                        .arrival = ++arrivals_,
-                       .headers = std::string(parcel->headers),
-                       .accepts_headers = session->hello.negotiated().is_current()};
+                       .headers = std::string(parcel->headers)};
     if (header.deadline_ms) out.deadline = channels.to_local(*header.deadline_ms);
     if (out.is_call() || !out.is_request()) return out;
   }
@@ -284,9 +283,6 @@ void MessageReceiver::acknowledge(const IncomingParcel& parcel) {
 
 void MessageReceiver::reject(const IncomingParcel& parcel, Code code) {
   if (parcel.is_confirmed) return;
-  // Compatibility with 0.3: it knows no code after kStarted, so it gets the closest older one.
-  if (code > Code::kStarted && !takes_credit(parcel.flow.peer))
-    code = code == Code::kTimedOut ? Code::kHandlerFailed : Code::kOverloaded;
   // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
   const std::uint32_t observed = parcel.observed == IncomingParcel::kAll ? 0 : parcel.observed;
   send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, code, parcel.handled + observed});
@@ -298,17 +294,11 @@ void MessageReceiver::announce(const IncomingParcel& parcel) {
 
 // --- Credit
 
-// Compatibility with 0.3: such a sender knows neither credit nor the codes that came with it.
-bool MessageReceiver::takes_credit(const Id& peer) const {
-  const Session* session = find(peer);
-  return peer == self_.id || (session && session->hello.negotiated().is_current());
-}
-
 // Reports are repeated, so they need not pile up for a peer that does not acknowledge them.
 bool MessageReceiver::may_report(const Id& peer) const {
   if (peer == self_.id) return true;
   const Session* session = find(peer);
-  return takes_credit(peer) && session->has_streams() &&
+  return session && session->has_streams() &&
          session->messages.channels->control_outstanding() < kControlWindowBytes;
 }
 

@@ -44,13 +44,12 @@ struct IncomingParcel {
   std::optional<Instant> deadline;  // set for a call
   wire::Durable durable = {};
   Payload buffer;
-  ConstBytes data;              // a suffix of `buffer`: a call's payload, or the unhandled messages
-  std::uint32_t handled = 0;    // messages before `data`
-  std::uint64_t arrival = 0;    // gives the order within a flow, also across restarts of the sender
-  std::uint32_t observed = 0;   // the leading messages of `data` that observers have seen, or kAll
-  bool is_confirmed = false;    // by an observer, so the sender expects no response
-  std::string headers = {};     // of a call, as a header block
-  bool accepts_headers = true;  // Compatibility with 0.3: false if the reply cannot have any
+  ConstBytes data;             // a suffix of `buffer`: a call's payload, or the unhandled messages
+  std::uint32_t handled = 0;   // messages before `data`
+  std::uint64_t arrival = 0;   // gives the order within a flow, also across restarts of the sender
+  std::uint32_t observed = 0;  // the leading messages of `data` that observers have seen, or kAll
+  bool is_confirmed = false;   // by an observer, so the sender expects no response
+  std::string headers = {};    // of a call, as a header block
 
   bool is_call() const { return deadline.has_value(); }
   bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
@@ -151,7 +150,6 @@ class MessageReceiver : Component {
   void expire_if_unsubscribed(const HeldKey& key);
   void review(Instant now);
   void review_later(Instant now) { review_at_ = review_at_.value_or(now + kReviewInterval); }
-  bool takes_credit(const Id& peer) const;
   bool may_report(const Id& peer) const;
   void send_ack(const Id& to, const auto& ack);
 

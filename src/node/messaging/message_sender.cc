@@ -21,17 +21,6 @@ constexpr Nanoseconds kWireTimeoutMax = std::chrono::days(20);
 
 Payload copy_payload(ConstBytes data) { return std::make_shared<ByteVector>(to_vector(data)); }
 
-Error headers_unsupported_error(const std::string& peer) {
-  return {Errc::kVersion, peer + " runs release 0.3, which cannot receive headers",
-          "upgrade that node, or send without headers"};
-}
-
-bool carries_headers(const Outgoing& parcel) {
-  if (parcel.is_call()) return !parcel.headers.empty();
-  if (parcel.kind != Outgoing::Kind::kReply) return wire::has_headers(*parcel.payload);
-  return !wire::parse_reply(*parcel.payload).headers.empty();
-}
-
 // If the path is the bottleneck, the queue grows until each request leaves just before its
 // deadline, and none is answered in time. A request that has spent half of its time in the queue
 // therefore fails, so that the newer ones behind it can succeed. A KCP stream that is nearly empty
@@ -192,15 +181,6 @@ bool MessageSender::try_route_to_any(Instant now, Parcel& parcel) {
       parcel.rejection = clock_conflict_error(node.id);
     return node.has_clock_conflict || parcel.rejected_by.contains(node.id);
   });
-  // Compatibility with 0.3: such a node never gets a job with headers, so its credit is never used
-  // up. While the other consumers are busy, it would be chosen for that job and ruled out again,
-  // over and over.
-  const auto too_old =
-      parcel.headers.empty() ? 0 : std::erase_if(candidates, [&](const auto& node) {
-        return runs_previous_release(node.id);
-      });
-  if (candidates.empty() && too_old > 0 && parcel.rejected_by.empty())
-    parcel.rejection = headers_unsupported_error("every listener");
   if (candidates.empty()) {
     // While the call waits, the listeners and the rules may change, so judge them each time.
     if (auto denial = subscriptions_.denial(parcel.peer_text, key)) {
@@ -270,14 +250,6 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& p
   Session* session = find(parcel.peer);
   Channels* channels = session ? channels_for(*session, parcel) : nullptr;
   if (!channels) return Fail(Channels::SendError::kWouldBlock);
-  // Compatibility with 0.3: it would drop a parcel with headers without a response. The KCP streams
-  // belong to one incarnation of the peer, so its version cannot change once they have the parcel.
-  const bool is_current = session->is_ready() && session->hello.negotiated().is_current();
-  if (!is_current && carries_headers(parcel)) {
-    // Until the peer's HELLO arrives, its version is unknown.
-    if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
-    if (remove_unsupported(now, parcel)) return {};
-  }
   if (parcel.kind == Kind::kReply) {
     const auto sent = channels->send(parcel.key(), parcel.reply_to, {}, parcel.payload);
     if (sent) erase(parcel);
@@ -309,36 +281,6 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& p
   parcel.rejection.reset();
   table_.set_state(parcel, State::kSent);
   return {};
-}
-
-// Compatibility with 0.3: such a peer cannot receive headers, and neither grants credit nor reports
-// on its jobs. Returns false until the peer's HELLO has shown its version.
-bool MessageSender::runs_previous_release(const Id& peer) const {
-  const Session* session = find(peer);
-  return session && session->is_ready() && !session->hello.negotiated().is_current();
-}
-
-// Compatibility with 0.3: fails the messages that have headers. Returns false if others remain.
-bool MessageSender::remove_unsupported(Instant now, Parcel& parcel) {
-  const Error reason = headers_unsupported_error(destination_name(parcel));
-  if (parcel.kind == Kind::kReply) {
-    erase(parcel);  // the requester was rolled back, and has forgotten the request
-    return true;
-  }
-  if (parcel.is_call()) {
-    should_resume_ = true;  // the next parcel may be waiting behind this one
-    handle_rejection(now, parcel, reason);
-    return true;
-  }
-  auto [refused, rest] = wire::partition_by_headers(*parcel.payload);
-  parcel.payload = std::make_shared<ByteVector>(std::move(refused));
-  if (rest.empty()) {
-    fail(parcel, reason, Fate::kNotHandled);
-    return true;
-  }
-  if (!parcel.is_reported) report(parcel, reason, Fate::kNotHandled);
-  parcel.payload = std::make_shared<ByteVector>(std::move(rest));
-  return false;
 }
 
 void MessageSender::send_to_self(Instant now, Parcel& parcel) {

@@ -129,8 +129,6 @@ class MessageSender : Component {
   void queue_reply(Instant now, Parcel& parcel);
   void enqueue(Instant now, Parcel& parcel, const Id& peer);
   Result<void, Channels::SendError> transmit(Instant now, Parcel& parcel);
-  bool runs_previous_release(const Id& peer) const;
-  bool remove_unsupported(Instant now, Parcel& parcel);
   void send_to_self(Instant now, Parcel& parcel);
   Channels* channels_for(Session& session, const Parcel& parcel);
   void check_later(Instant now) { check_at_ = check_at_.value_or(now + kCheckInterval); }

@@ -165,7 +165,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 // kAnyAlias goes to the next listener.
 void MessageSender::handle_rejection(Instant now, Parcel& parcel, const Error& reason) {
   if (!parcel.is_call()) return fail(parcel, reason, Fate::kNotHandled);
-  if (parcel.durable && reason.code != Errc::kVersion) pause_consumer(now, parcel);
+  if (parcel.durable) pause_consumer(now, parcel);
   parcel.rejection = reason;
   parcel.was_delivered = false;
   // An overloaded listener has kept the call for more than half of its time. The next one would
@@ -183,9 +183,7 @@ void MessageSender::back_off(Instant now, Parcel& parcel) {
   const Errc code = parcel.rejection->code;
   // If the rules deny all current listeners, one that they allow may only be restarting.
   const bool is_denied = code == Errc::kDenied && parcel.rejection->remedy != Remedy::kAllowService;
-  // A listener that can receive headers may be restarting too. An outbox waits for that itself.
-  const bool is_too_old = code == Errc::kVersion && (!parcel.is_to_any() || parcel.durable);
-  const bool is_final = is_denied || code == Errc::kRefused || is_too_old;
+  const bool is_final = is_denied || code == Errc::kRefused;
   if (now >= parcel.retry_until || is_final) return fail(parcel, *parcel.rejection);
   table_.set_state(parcel, State::kDetached);
   parcel.rejected_by.clear();
@@ -417,8 +415,6 @@ void MessageSender::fail(Parcel& parcel, const Error& reason) {
 
 void MessageSender::fail(Parcel& parcel, const Error& reason, Fate fate) {
   if (parcel.kind == Kind::kAcked) {
-    // Compatibility with 0.3: tells the outbox that the message, not its destination, is at fault.
-    parcel.is_rejected |= reason.code == Errc::kVersion && !parcel.headers.empty();
     emit(AckCompleted{parcel.call, parcel.peer, parcel.peer_text, reason, parcel.was_delivered,
                       parcel.is_rejected});
   } else if (parcel.kind == Kind::kRequest) {

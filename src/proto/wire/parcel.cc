@@ -77,24 +77,6 @@ void append_headers(ByteVector& out, std::string_view block) {
   write_blob16(w, bytes_of(block));
 }
 
-bool has_headers(ConstBytes batch) {
-  do {
-    if (first_has_headers(batch)) return true;
-  } while (pop_message(batch));
-  return false;
-}
-
-std::pair<ByteVector, ByteVector> partition_by_headers(ConstBytes batch) {
-  ByteVector with, without;
-  while (!batch.empty()) {
-    const std::string_view headers = first_headers(batch);
-    const auto data = pop_message(batch);
-    if (!data) break;
-    append_message(headers.empty() ? without : with, *data, headers);
-  }
-  return {std::move(with), std::move(without)};
-}
-
 ConstBytes skip_messages(ConstBytes batch, std::uint64_t count) {
   while (count > 0 && pop_message(batch)) --count;
   return batch;

@@ -105,9 +105,6 @@ inline std::string_view first_headers(ConstBytes batch) {
   Reader r(batch);
   return r.u32le() >= kMessageHasHeaders ? as_string_view(read_blob16(r)) : std::string_view();
 }
-bool has_headers(ConstBytes batch);
-// Returns a batch of the messages that have headers, and one of the others.
-std::pair<ByteVector, ByteVector> partition_by_headers(ConstBytes batch);
 // Returns what follows the first `count` messages.
 ConstBytes skip_messages(ConstBytes batch, std::uint64_t count);
 std::size_t count_messages(ConstBytes batch);

@@ -237,15 +237,11 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
   if (!result.error) {
     settle(now, sequence, cost);
     retry.handle_finished(sequence);
-  } else if (!result.was_delivered && !result.is_rejected) {
+  } else if (!result.was_delivered) {
     retry.handle_undelivered(now, sequence, *result.error, rng_);
-  } else if (!result.was_delivered && !retry.is_ordered()) {
-    // Compatibility with 0.3: no consumer can receive the message's headers. It holds back no other
-    // message, so it can wait for an upgrade. The count only selects a delay of about 6 s.
-    retry.handle_failed(now, sequence, *result.error, 7);
   } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
     // A reason makes the message a dead letter.
-    failed_[sequence] = {result.was_delivered ? deliveries : earlier_deliveries,
+    failed_[sequence] = {deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};
     retry.handle_finished(sequence);
   } else {
