@@ -153,12 +153,6 @@ std::string userspace_lines(const doc::Why& report) {
            "  -> for such TCP clients, run on a member: ginnel forward ADDRESS:PORT " +
            name + ":PORT\n";
   }
-  if (report.ports && report.ports->previous_release) {
-    out += name +
-           " runs Ginnel 0.3, so `forward`, `dial` and `listen` do not work between it and this "
-           "node\n  -> upgrade " +
-           name + "\n";
-  }
   if (report.userspace.self) {
     out +=
         "this node has no TUN device, so programs must use the proxy or `ginnel nc`\n  -> ginnel "

@@ -51,7 +51,7 @@ int errno_of(const Error& open_error) {
     case Errc::kDenied: return EACCES;
     case Errc::kNotServed: return ECONNREFUSED;
     case Errc::kTimeout: return ETIMEDOUT;
-    default: return gateway::kNoStream;  // includes kVersion
+    default: return gateway::kNoStream;
   }
 }
 

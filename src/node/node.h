@@ -312,8 +312,7 @@ class Node final : ChangeObserver,
   enum class MayWait { kNo, kYes };  // for a lookup of the destination
   void handle_ip(Instant now, Session& session, ConstBytes packet,
                  MayWait may_wait = MayWait::kYes);
-  void refuse_packet(Instant now, const Session& from, ConstBytes packet,
-                     const dataplane::IpPacket& header);
+  void refuse_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   void release_packets(Instant now);
   void route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   // `client` selects the routes of a WireGuard client. It must be a validated source address, since

@@ -515,24 +515,20 @@ void Node::handle_ip(Instant now, Session& session, ConstBytes packet, MayWait m
   if (!PathManager::is_quiet(now, session)) state_.idle.record_use(now);
   session.data_at = now;
   if (is_transit) return send_packet(now, packet, *header, header->source);
-  if (!state_.config.has_ip_stack)
-    return refuse_packet(now, session, packet.first(header->size), *header);
+  if (!state_.config.has_ip_stack) return refuse_packet(now, packet.first(header->size), *header);
   state_.out.emit(TunPacket{to_vector(packet.first(header->size))});
 }
 
 // Without a response, the sender would wait for its timeout. A member's daemon can turn its TCP
 // connection into a stream, but a WireGuard client or a host behind a router cannot.
-void Node::refuse_packet(Instant now, const Session& from, ConstBytes packet,
-                         const dataplane::IpPacket& header) {
+void Node::refuse_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header) {
   using namespace dataplane;
   if (std::ranges::count(self().addresses, header.destination) == 0) return;
   const ConstBytes tcp = packet.subspan(header.header_bytes);
   const bool is_syn =
       header.protocol == kProtocolTcp && !header.is_fragment && tcp.size() >= kTcpHeaderBytes &&
       (std::to_integer<int>(tcp[kTcpFlagsOffset]) & (kTcpSyn | kTcpAck | kTcpRst)) == kTcpSyn;
-  // Compatibility with 0.3: its daemon cannot either.
-  const bool can_use_stream =
-      state_.directory.find_address(header.source) && from.hello.negotiated().is_current();
+  const bool can_use_stream = state_.directory.find_address(header.source) != nullptr;
   const ConstBytes response =
       is_syn && can_use_stream && streams().is_published_by_address(u16be_at(tcp, 2))
           ? icmp_.use_stream(packet, header)
@@ -574,7 +570,7 @@ void Node::handle_stream_events(Instant now, Session& session) {
       }
       messaging_.handle_arrived(now, session, arrived->kcp_stream);
     } else if (const auto* opened = std::get_if<KcpStreamOpened>(&*event)) {
-      messaging_.streams().handle_opened(now, session, opened->kcp_stream);
+      messaging_.streams().handle_opened(session, opened->kcp_stream);
     } else if (const auto* writable = std::get_if<KcpStreamWritable>(&*event)) {
       messaging_.handle_writable(now, session, writable->kcp_stream);
     } else if (const auto* control = std::get_if<ControlArrived>(&*event)) {

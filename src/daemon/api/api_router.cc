@@ -254,8 +254,7 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   out.userspace = {.self = daemon_.is_userspace(), .peer = daemon_.is_userspace_peer(*id)};
   const node::Session* const session = daemon_.node().sessions().find(*id);
   if (session && session->is_ready()) {
-    out.ports = {.embedded = !session->hello.peer_has_ip_stack(),
-                 .previous_release = !session->hello.negotiated().is_current()};
+    out.ports = {.embedded = !session->hello.peer_has_ip_stack()};
   }
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);

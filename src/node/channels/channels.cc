@@ -97,10 +97,10 @@ KcpSendStream* Channels::find_or_open_stream(const KcpStreamKey& key) {
   return out_.emplace(number, std::move(kcp_stream)).first->second.get();
 }
 
-void Channels::open_stream(const KcpStreamKey& key, std::uint16_t first_window_segments) {
+void Channels::open_stream(const KcpStreamKey& key) {
   if (has_outgoing(key)) return;
   if (KcpSendStream* opened = find_or_open_stream(key))
-    opened->set_first_window(first_window_segments);
+    opened->set_first_window(kFirstWindowSegments);
 }
 
 Channels::Pool& Channels::pool_of(const KcpStreamKey& key) {

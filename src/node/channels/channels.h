@@ -151,9 +151,7 @@ class Channels {
   Result<void, SendError> send(const KcpStreamKey& key, std::uint64_t id, ConstBytes prefix,
                                const Payload& payload);
   // Opens our direction of a byte stream. The caller limits their number.
-  void open_stream(const KcpStreamKey& key,
-                   std::uint16_t first_window_segments = kcp::kRemoteWindowInitial);
-  std::size_t outgoing_byte_streams() const { return byte_stream_pool_.size; }
+  void open_stream(const KcpStreamKey& key);
   // Exempts the peer's direction of a byte stream from kIncomingMax, since the caller now counts
   // it.
   void admit_stream(const KcpStreamKey& key);

@@ -29,7 +29,7 @@ class TailFecTest : public ::testing::Test {
   ByteVector write(std::uint64_t id, std::size_t size) {
     ByteVector data(size);
     rng_.fill(data);
-    sender_.channels.open_stream(key(id), kFirstWindowSegments);
+    sender_.channels.open_stream(key(id));
     for (ConstBytes rest = data; !rest.empty();) {
       const ConstBytes chunk = rest.first(std::min(rest.size(), kStreamChunkBytes));
       EXPECT_TRUE(sender_.channels.send(key(id), 0, chunk));

@@ -119,7 +119,6 @@ TEST(WindowGrowth, PausedFastStreamsLeaveTheQuotaToOthers) {
   EXPECT_LE(receiver.budget.window_bytes(), 3 * (kChannelWindowMax + 2 * kStreamChunkBytes));
 }
 
-// Release 0.3 has the base windows.
 TEST(WindowGrowth, SenderRespectsAReceiverThatDoesNotGrow) {
   GrowingNode sender(kSmallServerBytes);
   MemoryBudget receiver(std::size_t{64} << 20);

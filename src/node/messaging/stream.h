@@ -10,9 +10,6 @@
 
 namespace ginnel::node {
 
-// Compatibility with 0.3: it stops acknowledging KCP streams, even those of messages, soon after
-// this many byte streams.
-inline constexpr std::size_t kLegacyStreamsMax = 256;
 // Shared fairly, so that an unresponsive target cannot starve the others.
 inline constexpr std::size_t kPendingOpensMax = 1024;
 // The early data of all pending opens. Further data waits until its stream is accepted.

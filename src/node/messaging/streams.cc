@@ -50,12 +50,6 @@ Error reset_error(Code code, const std::string& channel) {
   return {Errc::kCancelled, "the peer reset the stream", ""};
 }
 
-// Compatibility with 0.3: see kLegacyStreamsMax.
-bool is_at_legacy_limit(const Session& session) {
-  return !session.hello.negotiated().is_current() &&
-         session.messages.channels->outgoing_byte_streams() >= kLegacyStreamsMax;
-}
-
 // Returns the number of bytes that the window has accepted.
 std::size_t send_chunks(Channels& channels, const KcpStreamKey& kcp_stream, ConstBytes data,
                         const Payload& owner) {
@@ -114,8 +108,7 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
 }
 
 // An open to kAnyAlias gives up on a slow listener, which may still accept, so two servers could
-// get its data. Early data is also limited to ports, because a stream on another channel may lead
-// to a node of release 0.3.
+// get its data. Only the protocol of ports uses early data.
 void Streams::offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data) {
   const auto found = pending_opens_.find(call);
   if (found == pending_opens_.end()) return;
@@ -143,13 +136,6 @@ void Streams::send_early_data(const PendingOpen& pending) {
   if (!channels) return;
   stream.bytes_written +=
       send_chunks(*channels, outgoing_key(*pending.id, stream.channel), unsent, nullptr);
-}
-
-// Compatibility with 0.3: it gets KCP's own first window.
-void Streams::open_outgoing(Session& session, const StreamId& id, const std::string& channel) {
-  const bool is_current = session.hello.negotiated().is_current();
-  session.messages.channels->open_stream(
-      outgoing_key(id, channel), is_current ? kFirstWindowSegments : kcp::kRemoteWindowInitial);
 }
 
 PendingOpen Streams::take_pending_open(PendingOpens::iterator it) {
@@ -260,24 +246,18 @@ std::optional<Error> Streams::try_open(Instant now, PendingOpen& pending) {
   if (!session) return std::nullopt;
   wake(*session);
   if (!session->is_ready() || !session->messages.channels) return std::nullopt;
-  if (auto error = check_port_version(*session, pending.channel)) return error;
   if (!has_capacity(*session, pending.channel)) return limit_error(*session, pending.channel);
   pending.id = StreamId{*peer, true, ids_.allocate()};
-  open_outgoing(*session, *pending.id, pending.channel);
+  session->messages.channels->open_stream(outgoing_key(*pending.id, pending.channel));
   add(*pending.id, pending.channel);
   return std::nullopt;
 }
 
 bool Streams::has_capacity(const Session& session, const std::string& channel) const {
-  return !is_at_legacy_limit(session) &&
-         quota_.has_capacity(config_.streams_max, *session.id, channel);
+  return quota_.has_capacity(config_.streams_max, *session.id, channel);
 }
 
 Error Streams::limit_error(const Session& session, const std::string& channel) const {
-  if (is_at_legacy_limit(session)) {
-    return {Errc::kLimit, "the peer runs Ginnel 0.3, which allows 256 streams",
-            "close unused streams, or upgrade the peer"};
-  }
   return {Errc::kLimit,
           "this node has reached its connection limit: it has " +
               std::to_string(quota_.usage(*session.id, channel)) + " streams with this peer on " +
@@ -333,16 +313,11 @@ Streams::PendingOpens::iterator Streams::find_pending_open(const StreamId& id) {
                               [&](const auto& entry) { return entry.second.id == id; });
 }
 
-void Streams::handle_opened(Instant now, Session& session, const KcpStreamKey& kcp_stream) {
+void Streams::handle_opened(Session& session, const KcpStreamKey& kcp_stream) {
   if (!session.id) return;
   const StreamId id{*session.id, kcp_stream.kind == KcpStreamKind::kStreamReverse,
                     kcp_stream.stream};
   if (id.locally_initiated) return handle_accepted(id, kcp_stream);
-  // Compatibility with 0.3: after this code, its proxy uses packets and its `forward` gives up.
-  if (const auto error = check_port_version(session, kcp_stream.channel)) {
-    warn_rate_limited(now, session, std::string(code_name(error->code)), error->text);
-    return send_reset(id, kcp_stream.channel, Code::kNotServed);
-  }
   if (reset_if_denied(id, kcp_stream.channel)) return;
   if (!is_served(kcp_stream.channel)) return send_reset(id, kcp_stream.channel, Code::kNotServed);
   if (streams_.contains(id)) return;
@@ -376,11 +351,11 @@ bool Streams::accept(const StreamId& id) {
   const auto it = streams_.find(id);
   Channels* channels = it != streams_.end() && !it->second.peer_read ? use_channels(id) : nullptr;
   // The opener may have given up while the application was deciding.
-  if (!channels || is_at_legacy_limit(*find(id.peer))) {
+  if (!channels) {
     reject(id, Code::kRejected);
     return false;
   }
-  open_outgoing(*find(id.peer), id, it->second.channel);
+  channels->open_stream(outgoing_key(id, it->second.channel));
   return true;
 }
 

@@ -91,7 +91,7 @@ class Streams : Component {
 
   // Call when a name resolves or a session is established.
   void retry_pending_opens(Instant now);
-  void handle_opened(Instant now, Session& session, const KcpStreamKey& kcp_stream);
+  void handle_opened(Session& session, const KcpStreamKey& kcp_stream);
   // Called when a KCP stream becomes readable (`incoming`) or writable.
   void handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming);
   void handle_reset(Session& session, const wire::StreamReset& message);
@@ -120,7 +120,6 @@ class Streams : Component {
   Error limit_error(const Session& session, const std::string& channel) const;
   void add(const StreamId& id, const std::string& channel);
   Channels* use_channels(const StreamId& id);
-  void open_outgoing(Session& session, const StreamId& id, const std::string& channel);
   void send_early_data(const PendingOpen& pending);
   void send_fin(const StreamId& id, Stream& stream);
   void handle_data(const StreamId& id);
@@ -140,7 +139,6 @@ class Streams : Component {
   Result<StreamId, Error> connect_locally(const Id& caller, const Id& callee,
                                           const std::string& channel,
                                           const std::optional<Id>& host);
-  std::optional<Error> check_port_version(const Session& session, const std::string& channel) const;
 
   Service<NameResolver> names_;
   Service<SessionOpener> opener_;

@@ -94,17 +94,4 @@ Result<StreamId, Error> Streams::connect_locally(const Id& caller, const Id& cal
   return opener;
 }
 
-// --- Compatibility with 0.3: that release has other protocols for ports.
-
-std::optional<Error> Streams::check_port_version(const Session& session,
-                                                 const std::string& channel) const {
-  if (session.hello.negotiated().is_current()) return std::nullopt;
-  if (!wire::PortChannel::parse(channel) && !channel.starts_with("ginnel.tcp:"))
-    return std::nullopt;
-  const Peer* const peer = directory_.find(*session.id);
-  return Error{Errc::kVersion, (peer ? peer->record.name : session.id->text()) +
-                                   " runs Ginnel 0.3, and must be upgraded to exchange forwarded "
-                                   "connections with this node"};
-}
-
 }  // namespace ginnel::node

@@ -78,9 +78,8 @@ struct Why : WhyAddress {
   };
   // Known only while there is a session with the peer.
   struct Ports {
-    bool embedded = false;          // the peer has no IP stack
-    bool previous_release = false;  // Compatibility with 0.3
-    GINNEL_FIELDS(embedded, previous_release)
+    bool embedded = false;  // the peer has no IP stack
+    GINNEL_FIELDS(embedded)
   };
   struct Selection {
     std::string reason;

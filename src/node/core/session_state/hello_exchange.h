@@ -74,7 +74,7 @@ class HelloExchange {
   const wire::Negotiated& negotiated() const { return negotiated_; }
   void set_negotiated(const wire::Negotiated& negotiated) { negotiated_ = negotiated; }
 
-  // False for a program's embedded node, unless it runs 0.3.
+  // False for a program's embedded node.
   bool peer_has_ip_stack() const { return peer_has_ip_stack_; }
   bool is_peer_metered() const { return is_peer_metered_; }
   bool we_accepted_peer() const { return we_accepted_peer_; }
