@@ -183,10 +183,9 @@ class MessageFuzzer {
   void probe(Impostor& to) { to.send(path::Probe{1, 1, true, 30}); }
   void probe_response(Impostor& to) { to.send(path::ProbeResponse{1, 1, params_.victim, 1500}); }
   void check(Impostor& to) {
-    to.send(
-        tcp_fallback::Check{rng_.u64(), tcp_fallback::Mode(rng_.below(3)), UINT32_MAX, UINT16_MAX});
+    to.send(tcp_fallback::Check{rng_.u64(), tcp_fallback::Mode(rng_.below(3))});
   }
-  void checked(Impostor& to) { to.send(tcp_fallback::CheckAck{rng_.u64(), true, params_.victim}); }
+  void checked(Impostor& to) { to.send(tcp_fallback::CheckAck{rng_.u64(), params_.victim}); }
   void dial_me(Impostor& to) { to.send(tcp_fallback::DialMe{{params_.victim}}); }
   void kcp(Impostor& to) { to.send(wire::FrameType::kKcp, kcp_bytes()); }
   void kcp_back(Impostor& to) { to.send(wire::FrameType::kKcpWindow, kcp_bytes()); }

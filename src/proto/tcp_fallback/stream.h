@@ -41,11 +41,9 @@ struct Record {
   Bytes bytes;
   std::size_t segment_size = 0;
 
-  // Compatibility with 0.3: it measures throughput with TCP records of filler, which we discard.
-  bool is_filler() const { return segment_size == 0; }
   bool is_valid() const {
-    return is_filler() || (std::min(bytes.size(), segment_size) >= kSegmentBytesMin &&
-                           bytes.size() <= kRecordSegmentsMax * segment_size);
+    return std::min(bytes.size(), segment_size) >= kSegmentBytesMin &&
+           bytes.size() <= kRecordSegmentsMax * segment_size;
   }
 };
 // Consumes the first TCP record of `stream`, or returns nullopt if it is incomplete.

@@ -13,8 +13,8 @@ TEST(TransportWire, MatchesSpecification) {
   ByteVector bytes = write_preface({ConnectionRole::kExpress, {7}});
   write_record(bytes_of("hello"sv), 3, bytes);
   EXPECT_EQ(as_string_view(bytes), "\x89ginnel\1\1\7\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\5\0\3\0hello"sv);
-  bytes.resize(wire::write_frame(Check{9, Mode::kTcpPreferred, 0x10000, 1000, 1}, bytes));
-  EXPECT_EQ(as_string_view(bytes), "\x23\x10\0\x09\0\0\0\0\0\0\0\2\0\0\1\0\xe8\3\0"sv);
+  bytes.resize(wire::write_frame(Check{9, Mode::kTcpPreferred, 1}, bytes));
+  EXPECT_EQ(as_string_view(bytes), "\x23\x10\0\x09\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0"sv);
 }
 
 TEST(TransportWire, ConsumesOnlyCompleteRecords) {
@@ -28,7 +28,8 @@ TEST(TransportWire, ConsumesOnlyCompleteRecords) {
   Bytes complete = bytes;
   EXPECT_FALSE(take_record(complete)->is_valid());  // 65 datagrams
   EXPECT_TRUE(complete.empty());
-  EXPECT_FALSE((Record{Bytes(bytes).first(64), 1}.is_valid()));
+  for (const std::size_t segment_size : {0, 1})
+    EXPECT_FALSE((Record{Bytes(bytes).first(64), segment_size}.is_valid()));
 }
 
 }  // namespace

@@ -23,8 +23,6 @@ enum class Drop : std::uint8_t {
 inline constexpr std::size_t kCapacityMax = 1 << 16;
 // Enough for 100 Mbit/s on any path.
 inline constexpr std::size_t kDefaultCapacity = 1 << 13;
-// Compatibility with 0.3: its kCapacityMax.
-inline constexpr std::size_t kLegacyCapacityMax = 1 << 13;
 
 struct Frame {
   static constexpr std::size_t kHeaderBytes = 9;

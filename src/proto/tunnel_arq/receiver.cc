@@ -116,7 +116,7 @@ Result<Receiver::Received, Drop> Receiver::handle_out_of_order(Instant now, cons
                                                                std::uint32_t ahead) {
   // The sender has discarded its backlog in an outage and skipped ahead, so the gap will never be
   // filled. Packets that are still buffered must leave first; this one is then retransmitted.
-  if (ahead >= ahead_max_) {
+  if (ahead >= kCapacityMax) {
     if (flows_[frame.flow].buffered > 0) return handle_overflow(frame.flow);
     flows_[frame.flow].next_seq = seq_add(frame.seq);
     ++stats_.packets;
@@ -252,7 +252,7 @@ void Receiver::drain_decoder(Instant now, std::uint16_t id, FecDecoder& decoder)
   while (const auto source = decoder.poll()) {
     Flow& flow = flows_[id];
     const std::uint32_t ahead = distance(flow.next_seq, source->seq);
-    if (!flow.is_known || ahead >= ahead_max_) continue;
+    if (!flow.is_known || ahead >= kCapacityMax) continue;
     if (is_buffered(id, source->seq)) continue;
     // FEC protects only the packet, so its ordering is derived as the sender did.
     const Ordering order = InnerPacket::parse(source->packet).value_or(InnerPacket()).order;

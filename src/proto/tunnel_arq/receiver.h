@@ -58,10 +58,6 @@ class Receiver {
   void set_capacity(std::size_t capacity);
   // The packets for which there is memory in the reorder buffer.
   std::size_t allocated() const { return store_.allocated(); }
-  // Compatibility with 0.3: after an outage, its sender skips only kLegacyCapacityMax numbers.
-  void set_legacy_sender(bool is_legacy) {
-    ahead_max_ = is_legacy ? kLegacyCapacityMax : kCapacityMax;
-  }
 
   // On kBufferFull, the packet counts as lost and the gap is skipped, so call poll().
   Result<Received, Drop> receive(Instant now, ConstBytes body);
@@ -135,7 +131,6 @@ class Receiver {
 
   std::array<Flow, Frame::kFlows> flows_{};
   std::size_t capacity_;
-  std::size_t ahead_max_ = kCapacityMax;  // a packet this far ahead resynchronizes its flow
   PacketStore<Meta> store_;
   std::map<std::uint64_t, Slot> buffered_;  // by key()
   std::vector<std::uint16_t> blocked_;      // flows with buffered packets

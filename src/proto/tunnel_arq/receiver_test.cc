@@ -44,15 +44,11 @@ TEST(ArqReceiver, FlushesBufferOnLargeSequenceJump) {
   EXPECT_EQ(harness.delivered, (Marks{1, 3, 4}));
 }
 
-// The jump that ends an outage for a sender of 0.3 is an ordinary gap on a long, fast path.
-TEST(ArqReceiver, ResynchronizesAtTheDistanceOfItsSender) {
-  for (const bool is_legacy : {true, false}) {
-    ReceiverHarness harness;
-    harness.receiver.set_legacy_sender(is_legacy);
-    harness.receive(1);
-    harness.receive(2 + kLegacyCapacityMax);
-    EXPECT_EQ(harness.delivered.size(), is_legacy ? 2u : 1u);
-  }
+TEST(ArqReceiver, WaitsForAGapOfALongFastPath) {
+  ReceiverHarness harness;
+  harness.receive(1);
+  harness.receive(2 + kDefaultCapacity);
+  EXPECT_EQ(harness.delivered, (Marks{1}));
 }
 
 TEST(ArqReceiver, KeepsBufferedPacketsWhenCapacityFalls) {

@@ -231,8 +231,7 @@ std::size_t Sender::transmit(Instant now, recovery::PacketNumber number, Slot sl
   const Frame frame{
       static_cast<std::uint32_t>(number), meta.flow, incarnation_, meta.order, meta.seq, packet};
   const std::size_t size = frame.write(out);
-  const bool is_decodable = meta.order == Ordering::kLongWait ||
-                            (meta.order == Ordering::kShortWait && path_.has_datagram_fec);
+  const bool is_decodable = meta.order == Ordering::kLongWait || meta.order == Ordering::kShortWait;
   if (is_first && is_decodable && !redundancy_.is_disabled() && needs_fec(meta.flow))
     fec_.add(now, frame, slot, !meta.is_sparse);
   if (slot_by_number_.empty()) slot_by_number_.assign(kNumbers, kNoSlot);

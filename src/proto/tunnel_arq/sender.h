@@ -66,8 +66,6 @@ class Sender {
     std::uint8_t copies = copies_for_loss(loss);  // per sparse packet
     double prior_loss = 0;                        // the least random_loss to assume at first
     bool has_queue = false;                       // at the bottleneck
-    // Compatibility with 0.3: its receiver decodes FEC only for TCP.
-    bool has_datagram_fec = true;
 
     static PathParams from(const congestion::PathStats& path, std::uint8_t sparse_copies);
   };

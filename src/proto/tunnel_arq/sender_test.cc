@@ -213,14 +213,11 @@ TEST(ArqSender, KeepsPacingTunnelWithLastingBacklog) {
   EXPECT_FALSE(flow.run(60s, {}));
 }
 
-TEST(ArqSender, ProtectsTunnelWithFecOnLossyPathIfPeerDecodesIt) {
-  for (const bool decodes : {true, false}) {
-    UdpFlow flow(kVxlanPort);
-    flow.harness.sender.set_path(
-        {.rate = 1e6, .rtt = 40ms, .loss = 0.01, .has_datagram_fec = decodes});
-    EXPECT_FALSE(flow.run(60s, {}));
-    EXPECT_EQ(flow.harness.sender.stats().fec_packets > 0, decodes);
-  }
+TEST(ArqSender, ProtectsTunnelWithFecOnLossyPath) {
+  UdpFlow flow(kVxlanPort);
+  flow.harness.sender.set_path({.rate = 1e6, .rtt = 40ms, .loss = 0.01});
+  EXPECT_FALSE(flow.run(60s, {}));
+  EXPECT_GT(flow.harness.sender.stats().fec_packets, 0u);
 }
 
 TEST(ArqSender, PacesBackloggedRealTimeFlowOnlyIfBriefOverloadRecurs) {

@@ -95,7 +95,6 @@ void TcpConnectionPool::read(Instant now, Group& group, Connection& connection, 
     group.datagrams = 0;
   }
   while (const auto record = tcp_fallback::take_record(records)) {
-    if (record->is_filler()) continue;
     const std::size_t datagrams = (record->bytes.size() - 1) / record->segment_size + 1;
     group.datagrams += datagrams;
     if (!group.is_authenticated && group.datagrams > kUnauthenticatedDatagramsMax) {

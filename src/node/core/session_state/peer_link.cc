@@ -69,7 +69,7 @@ void PeerLink::set_overhead_max(double ratio) {
 // is so slow that the repairs would delay what follows. Against a full queue, it would add to the
 // loss.
 double PeerLink::tail_fec_loss() const {
-  if (!allows_tail_fec_ || !is_peer_current_ || overhead_max_ <= 0) return 0;
+  if (!allows_tail_fec_ || overhead_max_ <= 0) return 0;
   const congestion::PathStats path = path_.stats();
   if (path.min_rtt < kTunables.mode.high_rtt || path.rate < kTunables.guard.slow_rate) return 0;
   // Drops at a short queue can pass for random loss, and stay in the estimate for dozens of short
@@ -213,9 +213,7 @@ void PeerLink::share_estimates(Instant now) {
   if (receiver_) receiver_->set_rtt(path_.smoothed_rtt());
   if (!sender_) return;
   const congestion::PathStats stats = path_.stats();
-  auto params = tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats));
-  params.has_datagram_fec = is_peer_current_;
-  sender_->set_path(params);
+  sender_->set_path(tunnel_arq::Sender::PathParams::from(stats, duplication_.copies(now, stats)));
 }
 
 // --- capacity
@@ -226,7 +224,7 @@ std::size_t PeerLink::capacity(Direction direction) const {
 }
 
 std::size_t PeerLink::capacity_limit(Direction direction) {
-  std::size_t limit = is_peer_current_ ? tunnel_arq::kCapacityMax : tunnel_arq::kLegacyCapacityMax;
+  std::size_t limit = tunnel_arq::kCapacityMax;
   if (direction == Direction::kOut)
     limit = std::min(limit, std::bit_ceil(tunnel_arq::Sender::useful_capacity(path_.stats())));
   return std::min(limit, capacity_for(direction, buffer(direction).grant.fair_share()));
@@ -305,7 +303,6 @@ bool PeerLink::handle_repaired(Instant now, ConstBytes body, const Deliver& deli
   if (!frame) return false;
   ensure_receiver(frame->number);
   last_arrival_ = now;
-  receiver_->set_legacy_sender(!is_peer_current_);
   if (const auto received = receiver_->receive(now, *frame)) {
     path_.on_packet_received(now, received->number);
     while (const auto feedback = receiver_->poll_feedback()) path_.send_feedback(*feedback);

@@ -53,9 +53,6 @@ class PeerLink {
   void allow_tail_fec(bool is_allowed) { allows_tail_fec_ = is_allowed; }
   // The loss rate against which byte streams should protect their short flights, or 0.
   double tail_fec_loss() const;
-  // Compatibility with 0.3: it does not decode FEC for flows other than TCP, and its buffers are
-  // smaller.
-  void set_peer_is_current(bool is_current) { is_peer_current_ = is_current; }
   // Discards all queued and in-flight IP packets.
   void reset_sender();
   // Returns false if the IP packet was dropped.
@@ -146,7 +143,6 @@ class PeerLink {
   double stream_bytes_ = 0, stream_overhead_bytes_ = 0;  // estimated from the loss rate
   double overhead_max_ = kTunables.redundancy.default_ratio;
   bool wants_rtt_sample_ = false;
-  bool is_peer_current_ = false;
   bool allows_tail_fec_ = false;
   Instant polled_at_;  // earlier send timers have had their chance
   Instant last_push_;

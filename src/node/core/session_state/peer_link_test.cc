@@ -119,10 +119,7 @@ TEST(PeerLink, EnforcesAndReleasesSendCapacity) {
 
 // Sends packets behind a gap that it never fills.
 struct GapSender {
-  GapSender(Instant now, WindowBudget& budget, bool is_current = true)
-      : link(now, 100ms, 1, &budget) {
-    link.set_peer_is_current(is_current);
-  }
+  GapSender(Instant now, WindowBudget& budget) : link(now, 100ms, 1, &budget) {}
   void send(Instant now, int count) {
     const ByteVector packet(20);
     std::array<std::byte, 64> out{};
@@ -139,14 +136,12 @@ struct GapSender {
   std::uint32_t seq = 0;
 };
 
-TEST(PeerLink, ReorderBufferHoldsAGigabitPathUnlessThePeerIsOld) {
+TEST(PeerLink, ReorderBufferHoldsAGigabitPath) {
   const Instant now{1'000'000'000};
-  for (const bool is_current : {true, false}) {
-    WindowBudget budget(window_budget_for_memory(std::uint64_t{1} << 30));
-    GapSender peer(now, budget, is_current);
-    peer.send(now, 14'000);
-    EXPECT_EQ(peer.capacity(), is_current ? 32'768 : tunnel_arq::kLegacyCapacityMax);
-  }
+  WindowBudget budget(window_budget_for_memory(std::uint64_t{1} << 30));
+  GapSender peer(now, budget);
+  peer.send(now, 14'000);
+  EXPECT_EQ(peer.capacity(), 32'768u);
 }
 
 TEST(PeerLink, GreedyPeersShareTheBudgetOfASmallServer) {

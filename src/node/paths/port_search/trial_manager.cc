@@ -28,9 +28,6 @@ constexpr Nanoseconds kTrialDialTimeout = 11s, kTrialDialInterval = 100ms;
 
 bool is_tcp_trial(const path::TrialPlan& plan) { return plan.goal == path::TrialPlan::Goal::kTcp; }
 
-// Compatibility with 0.3: it cannot parse this goal, so its sessions stay on throttled UDP.
-bool knows_tcp_trials(const Session& session) { return session.hello.negotiated().is_current(); }
-
 std::optional<Endpoint> direct_endpoint_of(const Session& session) {
   if (session.udp_endpoint()) return session.udp_endpoint();
   if (PathManager::has_agent(session)) return session.path.agent->direct_endpoint();
@@ -111,7 +108,7 @@ void TrialManager::review(Instant now, Session& session) {
 // Either leg of a relayed path may be throttled, so each end tries its own.
 void TrialManager::request_tcp(Instant now, Session& session, const path::TrialPlan& plan) {
   try_tcp_on_first_hop(now, session, plan);
-  if (!session.is_relayed() || !knows_tcp_trials(session)) return;
+  if (!session.is_relayed()) return;
   if (!is_running(histories_[session.handle]))
     begin(now, session, TrialState::kInviting, rng_.u32(), plan);
 }
@@ -119,7 +116,7 @@ void TrialManager::request_tcp(Instant now, Session& session, const path::TrialP
 void TrialManager::try_tcp_on_first_hop(Instant now, const Session& session,
                                         const path::TrialPlan& plan) {
   const Session& hop = sessions_.first_hop(session);
-  if (!transports_.can_try_tcp(hop) || !knows_tcp_trials(hop)) return;
+  if (!transports_.can_try_tcp(hop)) return;
   History& history = histories_[hop.handle];
   if (!kTcpTrialsPerPeer.try_consume(now, history.tcp_full_at)) return;
   history.awaiting_tcp = plan;

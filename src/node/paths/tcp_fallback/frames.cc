@@ -53,11 +53,8 @@ void TransportManager::handle_check(Instant now, Session& session, const wiregua
   // Padding only tests direct paths. Echoing it through a relay would consume this node's relay
   // rate.
   const std::size_t padding = is_relay_path(from.path) ? 0 : check.padding;
-  // Compatibility with 0.3: this flag keeps it from sending TCP filler that we would never confirm.
-  const bool is_overloaded = !session.hello.negotiated().is_current();
   send(session, from,
-       tcp_fallback::CheckAck{check.timestamp, false, by_tcp ? from.endpoint : Endpoint(), padding,
-                              is_overloaded});
+       tcp_fallback::CheckAck{check.timestamp, by_tcp ? from.endpoint : Endpoint(), padding});
   if (is_leader(session) || (!by_tcp && !find_link(session))) return;
   Link& link = ensure_link(now, session);
   link.selector.reset();
