@@ -161,14 +161,11 @@ TEST(BodyVectors, Directory) {
   expect_bytes("DIRECTORY, announced", directory::encode(Update{Announced{300}}));
   const std::vector<Key> keys{id_key(node_id()), name_key("bob"), address_key(kExampleHost),
                               tag_key("role=db"), owner_key("ann")};
-  expect_bytes("WATCH", directory::encode(Watch{7,
-                                                true,
-                                                256,
-                                                {kAll},
-                                                {kGlobal},
-                                                keys,
-                                                parse_profile(profile)->keys(),
-                                                {{node_id(), kCertificate}}}));
+  std::vector<Key> more_keys = parse_profile(profile)->keys();
+  more_keys.push_back(1);  // a released vector never changes
+  expect_bytes("WATCH",
+               directory::encode(
+                   Watch{7, true, 256, {kAll}, {1}, keys, more_keys, {{node_id(), kCertificate}}}));
   expect_bytes(
       "DIRECTORY",
       directory::encode(Update{

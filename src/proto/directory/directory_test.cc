@@ -155,18 +155,9 @@ TEST_F(DirectoryTest, ConstantChangesDoNotPostponeSynced) {
   EXPECT_TRUE(list.is_synced());
 }
 
-// Compatibility with 0.3: its nodes find routers and relays only through kGlobal.
-TEST_F(DirectoryTest, GlobalEntriesGoOnlyToOlderNodes) {
-  for (std::size_t i = 0; i < 3; ++i) publish(i);
-  server_.handle_profile(now_, id_of(2), encode(Profile{.is_global = true}));
-  EXPECT_EQ(watch(0, kGlobal).entries.size(), 1u);
-  watch(1, kEssential);
-  EXPECT_EQ(watch(1, kGlobal).entries.size(), 0u);
-}
-
 TEST_F(DirectoryTest, WatcherPaysForItsFetches) {
   for (std::size_t i = 0; i <= 100; ++i) publish(i);
-  Watcher& watcher = watch(0, kGlobal);
+  Watcher& watcher = watch(0, kRelays);
   while (!work_.is_exhausted(now_, id_of(0), WorkClass::kBulk)) {
     ASSERT_LT(watcher.received, 32'000u);
     for (std::size_t i = 1; i <= 100; ++i) watcher.list.fetch(id_of(i), kBothParts);

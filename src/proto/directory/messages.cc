@@ -53,7 +53,6 @@ Key owner_key(std::string_view owner) { return attribute_key(5, bytes_of(owner))
 std::vector<Key> Profile::keys() const {
   std::vector<Key> out = wire::hashes_in(channels);
   std::ranges::transform(out, out.begin(), channel_key);
-  if (is_global) out.push_back(kGlobal);
   return out;
 }
 

@@ -17,9 +17,7 @@ namespace ginnel::directory {
 // Selects entries. It is a hash, so a watch can match more than intended, but never less.
 using Key = std::uint64_t;
 inline constexpr Key kAll = 0;
-// Compatibility with 0.3: its nodes watch every entry with Profile::is_global, and its hubs lack
-// the next two keys. A hub ignores this key if the node also watches kEssential.
-inline constexpr Key kGlobal = 1;
+// Compatibility with 0.4: its nodes watch key 1, which must match nothing.
 inline constexpr Key kEssential = 2;  // hubs, and see Server::add_metadata_owner()
 inline constexpr Key kRelays = 3;     // peer relays
 Key id_key(const Id& id);

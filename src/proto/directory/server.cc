@@ -386,8 +386,6 @@ bool Server::handle_watch(const Id& id, ConstBytes body) {
   add(watch->added, false, 0);
   add(watch->limited, true, 0);
   add(watch->looked_up, false, kBothParts);
-  // Compatibility with 0.3: the node asks for kGlobal only in case that this hub is older.
-  if (node.watched.contains(kEssential)) unwatch(kGlobal);
   const bool has_new_sequence = std::exchange(node.sequence, watch->sequence) != watch->sequence;
   if (!node.is_watching()) return true;
   Queue& queue = queue_of(node);

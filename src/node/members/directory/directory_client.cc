@@ -26,7 +26,7 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
   cache_.load(stored.directory);
   for (const auto& [id, parts] : cache_.entries()) {
     if (config_.hub) awaited_.insert(id);
-    // A router or relay may be cached without ever having been used, as all are by release 0.3.
+    // A router or relay may be cached without ever having been used.
     const bool is_global = parts.profile && parts.profile->is_global;
     if (!is_global) watches_.keep(id);
   }

@@ -34,8 +34,6 @@ struct Visibility {
   std::uint64_t requested = 0, confirmed = 0;  // equal unless a request is outstanding
   std::optional<Instant> awaited_since;
   Instant polled_at;
-  std::optional<Instant>
-      assumed_at;  // Compatibility with 0.3: when `requested` counts as confirmed
 };
 
 struct HubView {

@@ -51,7 +51,6 @@ void DirectoryClient::handle(Instant, const Id& hub, const directory::Begin& beg
   view.synced_at.reset();
   // The hub has dropped any request, but that gives it no more time to confirm.
   view.visibility.requested = view.visibility.confirmed = 0;
-  view.visibility.assumed_at.reset();
   view.has_stale_listings = true;
   for (auto& [id, listing] : view.listings) {
     listing.is_stale = true;

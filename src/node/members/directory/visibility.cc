@@ -11,9 +11,6 @@ constexpr Nanoseconds kHubConnectTimeout = 3s;
 constexpr Nanoseconds kConfirmationTimeout = 2 * directory::kWatcherTimeout;
 // A caller that is still waiting polls much more often than this.
 constexpr Nanoseconds kPollGapMax = 1s;
-// Compatibility with 0.3: its hubs confirm nothing. They pass a profile on within 100 ms of
-// receiving it, which leaves the rest of this time for the watchers' links.
-constexpr Nanoseconds kAssumedPropagation = 1s;
 
 }  // namespace
 
@@ -48,8 +45,6 @@ void DirectoryClient::request_confirmation(Instant now, const Id& hub, std::uint
       visibility.requested == visibility.confirmed && now >= visibility.polled_at + kPollGapMax;
   if (!visibility.awaited_since || was_abandoned) visibility.awaited_since = now;
   visibility.polled_at = now;
-  if (visibility.assumed_at && now >= *visibility.assumed_at)
-    return handle(now, hub, directory::Announced{visibility.requested});
   if (visibility.requested != visibility.confirmed) return;
 
   const ByteVector request = encode(directory::Announce{version});
@@ -61,14 +56,8 @@ void DirectoryClient::request_confirmation(Instant now, const Id& hub, std::uint
   }
   // The request must follow the profile, and a hub ignores it until it serves the node's watches.
   if (!view.has_sent_profile || !view.watches.is_synced()) return;
-  Session& session = *find(hub);
-  if (session.hello.negotiated().is_current()) {
-    if (sessions_.send_control(session, wire::ControlType::kAnnounce, request))
-      visibility.requested = version;
-  } else if (SessionTable::control_outstanding(session) == 0) {  // Compatibility with 0.3
+  if (sessions_.send_control(*find(hub), wire::ControlType::kAnnounce, request))
     visibility.requested = version;
-    visibility.assumed_at = now + kAssumedPropagation;
-  }
 }
 
 void DirectoryClient::handle(Instant, const Id& hub, const directory::Announced& announced) {
@@ -77,7 +66,6 @@ void DirectoryClient::handle(Instant, const Id& hub, const directory::Announced&
     return;
   visibility.confirmed = announced.version;
   visibility.awaited_since.reset();
-  visibility.assumed_at.reset();
 }
 
 }  // namespace ginnel::node

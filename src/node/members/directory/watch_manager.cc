@@ -37,27 +37,32 @@ bool WatchManager::is_partial() const {
   });
 }
 
+const directory::Profile* WatchManager::profile_of(const Id& id) const {
+  for (const auto& [hub, view] : views_) {
+    const Listing* listing = view.find(id);
+    if (listing && listing->parts.profile) return &*listing->parts.profile;
+  }
+  return nullptr;
+}
+
 // The key of the Id comes first.
 std::vector<directory::Key> WatchManager::keys_of_peer(const Id& id) const {
   const Peer* peer = directory_.find(id);
   if (!peer) return {directory::id_key(id)};
   std::vector<directory::Key> out = keys_of(peer->record);
-  for (const auto& [hub, view] : views_) {
-    const Listing* listing = view.find(id);
-    if (!listing || !listing->parts.profile) continue;
-    std::ranges::copy(listing->parts.profile->keys(), std::back_inserter(out));
-    break;
-  }
+  if (const auto* profile = profile_of(id))
+    std::ranges::copy(profile->keys(), std::back_inserter(out));
   return out;
 }
 
 bool WatchManager::is_needed(const Id& id) const {
   if (is_everything_needed() || id.is_hub() || find(id) || kept_.contains(id)) return true;
   if (relays_used_at_ && directory_.relays().contains(id)) return true;
+  // Evicting an ephemeral owner of metadata would drop its keys.
   const Peer* peer = directory_.find(id);
+  const auto* profile = peer && peer->record.is_ephemeral ? profile_of(id) : nullptr;
+  if (profile && profile->is_global) return true;
   return std::ranges::any_of(keys_of_peer(id), [&](directory::Key key) {
-    // Evicting an ephemeral owner of metadata would drop its keys.
-    if (key == directory::kGlobal) return peer->record.is_ephemeral;
     return shared_keys_.contains(key) || lookups_.contains(key);
   });
 }
@@ -134,11 +139,7 @@ void WatchManager::set_routers(Instant now, std::set<directory::Key> keys) {
 }
 
 void WatchManager::use_relays(Instant now) {
-  if (std::exchange(relays_used_at_, now)) return;
-  // Compatibility with 0.3: its hubs list relays only under kGlobal. Asking for that key again
-  // brings back those that were evicted.
-  for (auto& [hub, view] : views_) view.watches.remove(directory::kGlobal);
-  reconcile(now);
+  if (!std::exchange(relays_used_at_, now)) reconcile(now);
 }
 
 std::shared_ptr<void> WatchManager::watch_all(Instant now) {
@@ -149,16 +150,14 @@ std::shared_ptr<void> WatchManager::watch_all(Instant now) {
 }
 
 // Watches the peer's Id unless another watch matches it already, or this node would never learn
-// that it has gone offline. A lookup does not count, since it can end at any time. Nor does
-// kGlobal, which hubs may ignore.
+// that it has gone offline. A lookup does not count, since it can end at any time.
 void WatchManager::cover(Instant now, const Id& id) {
   std::vector<directory::Key> keys;
   for (auto& [hub, view] : views_) {
     if (!is_selective(view)) continue;
     if (keys.empty()) keys = keys_of_peer(id);
     const auto is_watched = [&watches = view.watches](directory::Key key) {
-      return key != directory::kGlobal &&
-             watches.mode_of(key).value_or(Mode::kLookup) != Mode::kLookup;
+      return watches.mode_of(key).value_or(Mode::kLookup) != Mode::kLookup;
     };
     if (std::ranges::any_of(keys, is_watched)) continue;
     // If the hub removes the entry before the watch arrives, the watch matches nothing, and this
@@ -240,8 +239,7 @@ void WatchManager::update_shared_keys() {
 
 std::map<directory::Key, WatchManager::Mode> WatchManager::selective_keys(
     const std::set<Id>& evicted) const {
-  // Compatibility with 0.3: see kGlobal.
-  std::map<directory::Key, Mode> out{{directory::kGlobal, Mode::kUnlimited}};
+  std::map<directory::Key, Mode> out;
   for (const directory::Key key : shared_keys_) out[key] = Mode::kUnlimited;
   for (const directory::Key key : reachable_) {
     if (out.contains(key) && !routers_.contains(key)) out[key] = Mode::kLimited;

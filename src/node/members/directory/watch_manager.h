@@ -78,6 +78,7 @@ class WatchManager : Component {
   bool always_watches_all() const { return config_.hub || config_.connect_eagerly; }
   bool wants_all(Instant now) const;
   bool has_overflowed(directory::Key key) const;
+  const directory::Profile* profile_of(const Id& id) const;
   std::vector<directory::Key> keys_of_peer(const Id& id) const;
   std::map<directory::Key, Mode> selective_keys(const std::set<Id>& evicted) const;
   void reconcile(Instant now, const std::set<Id>& evicted = {});

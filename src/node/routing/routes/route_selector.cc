@@ -332,7 +332,6 @@ void RouteSelector::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   wg_clients_.reconcile(now);
   advertise(now);
-  // Compatibility with 0.3: its nodes find routers and gateways only by this flag.
   directory_service_->set_global(
       now, DirectoryService::GlobalRole::kRouter,
       !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
