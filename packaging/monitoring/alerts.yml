@@ -63,13 +63,12 @@ groups:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "Automatic renewal has not succeeded. Run `ginnel doctor` on that node and on the hubs."
       # Each of the following alerts yields to the more severe or more direct ones about its subject.
-      # Scraped nodes of release 0.3 export no subject, and share one alert.
       - alert: GinnelUnhealthy
         expr: count by (job, subject) (ginnel_health_problems{severity="error"})
         for: 1m
         labels: {severity: critical}
         annotations: &scraped
-          summary: 'Problem with {{ or $labels.subject "a node that runs 0.3" }}'
+          summary: 'Problem with {{ $labels.subject }}'
           description: >-
             Run `ginnel status` on one of these nodes for a suggested fix:
             {{ range printf "topk(5, ginnel_health_problems{job=%q,subject=%q})" $labels.job $labels.subject | query }}{{ .Labels.instance }} ({{ .Labels.code }}) {{ end }}
@@ -82,7 +81,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: &reported
-          summary: 'Reported problem with {{ or $labels.subject "a node of a hub that runs 0.3" }}'
+          summary: 'Reported problem with {{ $labels.subject }}'
           description: >-
             Run `ginnel nodes` on a hub for details, and `ginnel status` on one of these nodes for a suggested fix:
             {{ range printf "topk(5, count by (node, code) (ginnel_node_problems{job=%q,subject=%q}))" $labels.job $labels.subject | query }}{{ .Labels.node }} ({{ .Labels.code }}) {{ end }}

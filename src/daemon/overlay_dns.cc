@@ -183,7 +183,7 @@ std::optional<std::vector<Endpoint>> OverlayDns::exit_resolvers(const Address& c
 }
 
 // True if a socket of this host takes the client's way, and both may use it. That saves a hop
-// through the other daemon, and also works if that one is of 0.3.
+// through the other daemon.
 bool OverlayDns::can_query_directly(const Address& client, const Endpoint& resolver,
                                     dns::Transport transport) const {
   const node::Node& node = engine_.node();

@@ -44,30 +44,16 @@ class RouteTracer {
     return via && via->matches(principal_of(router));
   }
   RouteTable table_of(const acl::Principal& member) const {
-    return routes_.predict_routes(member.id, used_by(member));
+    return routes_.predict_routes(member.id, assigned_to(member));
   }
   std::vector<AcceptRule> assigned_to(const acl::Principal& member) const {
     return node_.access().network().policy().routes_for(member);
   }
-  std::vector<AcceptRule> used_by(const acl::Principal& member) const;
 
   const Node& node_;
   const RouteSelector& routes_;
   TrafficVerdict& out_;
 };
-
-// Compatibility with 0.3: its gateways have no routes for their clients, and its routers skip the
-// whole [[route]] that they serve.
-std::vector<AcceptRule> RouteTracer::used_by(const acl::Principal& member) const {
-  const WgClientList::Client* client = find_client(node_, member);
-  if (!is_previous_release(node_, client ? client->gateway : member.id)) return assigned_to(member);
-  if (client) return {};
-  acl::NetworkPolicy policy = node_.access().network().policy();
-  std::erase_if(policy.routes, [&](const acl::RouteAssignment& route) {
-    return acl::any_matches(policy.expand(route.via), member);
-  });
-  return policy.routes_for(member);
-}
 
 void RouteTracer::trace(const acl::Principal& from, const acl::Principal& to) {
   const auto is_configured = [&](const acl::Principal& end) {
@@ -143,7 +129,7 @@ bool RouteTracer::is_in_subnet_of_router(const Address& host) const {
 void RouteTracer::trace_from_client(const acl::Principal& principal,
                                     const WgClientList::Client& client, const Address& host) {
   const RouteTable shared = table_of(principal_of(client.gateway));
-  const ClientRoutes own = routes_.predict_client_routes(client.gateway, used_by(principal));
+  const ClientRoutes own = routes_.predict_client_routes(client.gateway, assigned_to(principal));
   const RouteTable::Route* route = own.find(shared, host);
   const bool is_routed = route ? take_route(route) : take_advertised(client.gateway, host);
   if (!is_routed) return fail_without_route(principal, host);
@@ -219,9 +205,6 @@ void RouteTracer::fail_without_route(const acl::Principal& member, const Address
   } else if (rule == assigned.end()) {
     cause = principal_of(advertisers.front()).text() +
             " advertises one, but the policy does not assign it";
-  } else if (std::ranges::count(used_by(member), *rule) == 0) {
-    cause = std::string(find_client(node_, member) ? "its gateway" : "it") +
-            " is of release 0.3, and ignores the assigned route " + rule->text();
   } else if (member.id == node_.self().id && std::ranges::any_of(advertisers, selects_advertiser)) {
     cause = "it does not use the assigned route " + rule->text();
   } else {
@@ -280,11 +263,6 @@ acl::Principal router_principal(const Node& node, const Id& id) {
   if (const auto record = node.routes().describe_router(id))
     return node.access().network().principal_of(*record);
   return node.access().find_principal(id.text()).value_or(acl::Principal{.id = id});
-}
-
-bool is_previous_release(const Node& node, const Id& id) {
-  const Session* session = node.sessions().find(id);
-  return session && session->is_ready() && !session->hello.negotiated().is_current();
 }
 
 TrafficVerdict check_reachability(const Node& node, acl::Principal from, acl::Principal to,

@@ -31,8 +31,6 @@ TrafficVerdict check_reachability(const Node& node, acl::Principal from, acl::Pr
 const WgClientList::Client* find_client(const Node& node, const acl::Principal& principal);
 // Also describes the routers and gateways that a large network has left out of the directory.
 acl::Principal router_principal(const Node& node, const Id& id);
-// Compatibility with 0.3. The release of a node is known only while there is a session with it.
-bool is_previous_release(const Node& node, const Id& id);
 // The ranges that a client's AllowedIPs need for the routes that `policy` assigns to it.
 std::vector<Prefix> assigned_ranges(const Node& node, const acl::NetworkPolicy& policy,
                                     const acl::Principal& client, const Id& gateway);

@@ -41,15 +41,12 @@ void check_profile(ConstBytes body) {
   check_channel_set(profile->channels);
 }
 
-// A report must stay valid when it is passed on to 0.3.
 void check_health(ConstBytes body) {
   auto health = parse<Health>(body);
   check(health, body);
   if (!health) return;
   for (const HealthProblem& problem : health->problems)
     GINNEL_ASSERT(problem.bytes() < body.size());
-  remove_subjects(health->problems);
-  GINNEL_ASSERT(parse<Health>(to_bytes(*health)).has_value());
 }
 
 void dispatch(ControlType type, ConstBytes body) {

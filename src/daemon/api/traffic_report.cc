@@ -170,12 +170,6 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
   const acl::NetworkPolicy& policy = node.access().network().policy();
   const node::ClientRoutes routes =
       node.routes().predict_client_routes(client.gateway, policy.routes_for(principal));
-  if (node::is_previous_release(node, client.gateway)) {
-    for (const AcceptRule& rule : routes.settings().policy.accept)
-      out.routes.push_back(
-          {rule.range->text(), rule.via, "waiting", "the gateway is of release 0.3"});
-    return out;
-  }
   std::vector<Prefix> served = routes.settings().via_gateway;
   for (const Prefix& range : served)
     out.routes.push_back({range.text(), out.gateway, "active", ""});

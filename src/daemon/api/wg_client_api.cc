@@ -124,7 +124,7 @@ records::WgChoices inherited_choices(const std::optional<records::WgClientState>
   return out;
 }
 
-// The DNS choices do not concern the gateway, so one of 0.3 can serve any request.
+// The DNS choices do not concern the gateway.
 doc::WgExportRequest request_for_gateway(doc::WgExportRequest request,
                                          const records::WgChoices& choices) {
   request.exit = choices.uses_exit;
@@ -215,8 +215,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
   if (omits_exit) assigned = ranges_under(without_exit_nodes(policy));
   doc::WgExportRequest request = request_for_gateway(call.request, *choices);
   // With an exit node from the policy, the gateway needs none of its own.
-  if (std::ranges::any_of(assigned, is_exit) && !node::is_previous_release(node, client.gateway))
-    request.exit = false;
+  if (std::ranges::any_of(assigned, is_exit)) request.exit = false;
 
   const OnSettings on_settings = [=, this](Settings settings) {
     if (!settings) return responder.fail(settings.error());
@@ -231,17 +230,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
           "this export lacks the exit node that the policy assigns; run `ginnel level --raise`, "
           "and export the client again");
     }
-    if (!node::is_previous_release(daemon_.node(), client.gateway)) {
-      add_assigned_ranges(assigned, settings->allowed_ips);
-    } else if (request.exit != choices->uses_exit) {
-      return responder.fail(
-          {Errc::kVersion, "the gateway is of release 0.3, and ignores the exit node in the policy",
-           "upgrade it, or repeat the command to use the gateway's exit node"});
-    } else if (!assigned.empty()) {
-      settings->notes.emplace_back(
-          "the gateway is of release 0.3, and ignores the routes that the policy assigns to this "
-          "client; upgrade it, and export the client again");
-    }
+    add_assigned_ranges(assigned, settings->allowed_ips);
     const auto profile = apply_choices(call.request, *choices, *settings);
     if (!profile) return responder.fail(profile.error());
     sign_client(call, client, *profile, *settings, admin::respond_to(responder));

@@ -91,7 +91,6 @@ void HealthReports::send_change(Session& session) {
   const bool includes_problems = problems_ && session.id->is_hub();
   if (!includes_problems && blocked_routes_.empty() && !sent_.contains(*session.id)) return;
   wire::Health report{blocked_routes_, includes_problems ? *problems_ : Problems()};
-  if (!session.hello.negotiated().is_current()) wire::remove_subjects(report.problems);
   std::optional<wire::Health>& sent = sent_[*session.id];
   // Reports supersede each other, so they need not pile up for an unreachable peer.
   if (sent == report || SessionTable::control_outstanding(session) > wire::Health::kBytesMax)

@@ -13,10 +13,7 @@ constexpr std::size_t kSightingsPagesMax = 512;
 constexpr Nanoseconds kSightingsLifetime = 5s;
 
 auto sighting_rank(const wire::NodeSighting& seen) {
-  // Compatibility with 0.3, whose hubs know no subjects.
-  const bool has_subjects =
-      seen.problems && !seen.problems->empty() && !seen.problems->front().subject.empty();
-  return std::tuple(seen.is_online, seen.problems.has_value(), has_subjects, seen.last_seen);
+  return std::tuple(seen.is_online, seen.problems.has_value(), seen.last_seen);
 }
 
 }  // namespace
@@ -87,8 +84,6 @@ void SightingService::handle_request(Instant now, Session& session, ConstBytes b
   std::size_t remaining = wire::Sightings::kBytesMax - 2 * wire::SightingsRequest::kBytesMax;
   const auto add = [&](const Id& id) {
     wire::NodeSighting seen = own_sighting(now, id);
-    if (seen.problems && !session.hello.negotiated().is_current())
-      wire::remove_subjects(*seen.problems);
     if (seen.bytes() > remaining) return false;
     remaining -= seen.bytes();
     out.nodes.push_back(std::move(seen));

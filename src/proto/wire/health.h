@@ -26,7 +26,7 @@ struct HealthProblem {
   std::string code;  // of A-Z, 0-9 and '_'
   bool is_error = false;
   std::string text{};
-  std::string subject{};  // what is at fault; empty if it comes from or goes to 0.3
+  std::string subject{};  // what is at fault
 
   // Subjects become labels of metrics, where one invalid UTF-8 sequence would spoil a whole scrape.
   static bool is_subject_character(char c) { return c >= ' ' && c <= '~'; }
@@ -48,11 +48,6 @@ struct HealthProblem {
   }
   friend bool operator==(const HealthProblem&, const HealthProblem&) = default;
 };
-
-// Compatibility with 0.3, which rejects a whole message if a problem has a subject.
-inline void remove_subjects(std::vector<HealthProblem>& problems) {
-  for (HealthProblem& problem : problems) problem.subject.clear();
-}
 
 struct Health {
   static constexpr ControlType kControlType = ControlType::kHealth;

@@ -53,9 +53,6 @@ void encode(const Hello& hello, Writer& w);
 struct Negotiated {
   std::uint8_t version = 0;
   std::uint64_t features = 0;  // supported by both sides
-
-  // Compatibility with 0.3: false if one side runs that release, or before the HELLOs.
-  constexpr bool is_current() const { return version >= kWireVersionMin; }
 };
 std::optional<Negotiated> negotiate(const Hello& local, const Hello& remote);
 

@@ -7,18 +7,6 @@
 #include "runtime/status/subjects.h"
 
 namespace ginnel {
-namespace {
-
-// Compatibility with 0.3, which reports no subject. An outage reaches many such nodes at once, and
-// must not become an alert for each.
-std::string assumed_subject(const std::string& code, const std::string& reporter) {
-  if (code == kNoRouterCode) return "a router of nodes that run 0.3";
-  if (code == code_name(Errc::kHubUnreachable)) return "a hub of nodes that run 0.3";
-  if (code == code_name(Errc::kNoQuorum) || code == "E_WITNESS") return kMasterSubject;
-  return reporter;
-}
-
-}  // namespace
 
 void report_health(runtime::Engine& engine, const DaemonInfo& info) {
   node::Node& node = engine.node();
@@ -43,10 +31,9 @@ std::optional<std::vector<doc::ReportedProblem>> reported_health(
   std::vector<doc::ReportedProblem> out;
   for (const wire::HealthProblem& problem : *seen->problems) {
     // With a line break, a member could add a line in the name of another.
-    out.push_back({problem.code, problem.is_error ? "error" : "warning", printable(problem.text),
-                   problem.subject});
-    if (problem.subject.empty())
-      out.back().subject = assumed_subject(problem.code, node_subject(name, seen->id.is_hub()));
+    out.push_back(
+        {problem.code, problem.is_error ? "error" : "warning", printable(problem.text),
+         problem.subject.empty() ? node_subject(name, seen->id.is_hub()) : problem.subject});
   }
   return out;
 }

@@ -169,9 +169,7 @@ void add_reported_outages(const node::Node& node, std::vector<doc::Problem>& hea
   const auto is_news = [&](const wire::HealthProblem& reported) {
     return reported.code == kNoRouterCode &&
            std::ranges::none_of(health, [&](const doc::Problem& own) {
-             // Compatibility with 0.3, which reports no subject.
-             return own.code == kNoRouterCode &&
-                    (own.subject == reported.subject || reported.subject.empty());
+             return own.code == kNoRouterCode && own.subject == reported.subject;
            });
   };
   std::set<std::string> names;
