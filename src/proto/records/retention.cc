@@ -271,14 +271,7 @@ std::vector<Lapse> Collector::settled_lapses(Wall wall) const {
 // These records end by themselves, without a tombstone.
 bool Collector::has_expired(const RecordSet::Entry& entry, Wall wall) const {
   const Record& record = *entry.record;
-  if (record.get_if<Routes>()) {
-    // Compatibility with 0.3: its nodes offer the routes of former members until they expire. A hub
-    // that had erased these void records would fetch them again from every node that connects.
-    const bool keeps_void = authority_.own_scope() == Audience::kHistory;
-    if (keeps_void && entry.author && entry.audience == Audience::kNobody)
-      return entry.author->not_after <= wall;
-    return authority_.have_routes_ended(entry, wall);
-  }
+  if (record.get_if<Routes>()) return authority_.have_routes_ended(entry, wall);
   if (!record.get_if<Lease>() || entry.audience == Audience::kEveryone) return false;
   const auto membership = authority_.membership_of(entry.record);
   if (!membership) return false;
