@@ -231,6 +231,8 @@ def test_violation_ends_the_connection(shared_hub, exit_stack, name):
 
 
 def test_rejections_have_their_own_errors(shared_hub, exit_stack):
-    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=4)[1]
+    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=4)[1]  # of release 0.3
+    with open(shared_hub.log, encoding="utf-8") as log:
+        wait_for("the daemon logs the refusal", lambda: "incompatible library" in log.read())
     responses = [attach(shared_hub, exit_stack)[1] for _ in range(129)]
     assert responses[127].startswith(b"HTTP/1.1 101") and b"E_LIMIT" in responses[128]

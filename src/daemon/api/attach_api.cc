@@ -17,6 +17,11 @@ void AttachApi::attach(const local_api::RoutedRequest& call) {
   const int version =
       std::min(call.body.value("version_max", client_min), broker::kProtocolVersion);
   if (version < std::max(client_min, broker::kProtocolVersionMin)) {
+    if (io::now() >= next_version_warning_) {  // any local user can cause this
+      next_version_warning_ = io::now() + 1min;
+      spdlog::warn("refused a program of user {} with an incompatible library [E_VERSION]",
+                   call.request.uid);
+    }
     responder.fail(
         {Errc::kVersion, "the library and the daemon are incompatible",
          client_min > broker::kProtocolVersion ? "upgrade the daemon" : "upgrade the library"});

@@ -53,6 +53,7 @@ class AttachApi {
   std::size_t enqueued_bytes_ = 0;  // since the last flush()
   std::size_t evictions_ = 0;
   bool is_flush_scheduled_ = false;
+  Instant next_version_warning_;
 };
 
 }  // namespace ginnel::daemon
