@@ -359,7 +359,7 @@ GINNEL_EXPORT ginnel_future* ginnel_admin_add_key(ginnel_node* node, const char*
  *
  * A list of headers is name, value, ..., NULL. In options, the list itself may be NULL, and a
  * repeated name keeps its last value. A received list is never NULL, and is sorted by name. See
- * headers.h for the limits, and for receivers of release 0.3. */
+ * headers.h for the limits. */
 GINNEL_EXPORT const char* ginnel_header(const char* const* headers, const char* name);
 
 /** Options for ginnel_send() and ginnel_publish(). */
@@ -611,8 +611,8 @@ typedef struct ginnel_reply_options {
 } ginnel_reply_options;
 /** Initializer for a ginnel_reply_options that selects all defaults. */
 #define GINNEL_REPLY_OPTIONS_INIT {sizeof(ginnel_reply_options), NULL}
-/** Replies to a request. `options` may be NULL. After GINNEL_E_WOULD_BLOCK, GINNEL_E_TOO_LARGE,
- * GINNEL_E_USAGE or GINNEL_E_VERSION (headers for release 0.3), the request is still pending. */
+/** Replies to a request. `options` may be NULL. After GINNEL_E_WOULD_BLOCK, GINNEL_E_TOO_LARGE or
+ * GINNEL_E_USAGE, the request is still pending. */
 GINNEL_EXPORT int ginnel_reply(ginnel_request* request, const void* data, size_t size,
                                const ginnel_reply_options* options, ginnel_error* error);
 /** Fails a request. The requester receives `code` if it is GINNEL_E_DENIED, GINNEL_E_NOT_SERVED or

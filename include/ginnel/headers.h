@@ -18,9 +18,6 @@ namespace ginnel {
 /// control characters other than tab. Otherwise a call fails with kUsage. A message has at most 128
 /// headers and 16 KiB of them, counting two extra bytes for each, and they count toward its 16 MiB.
 /// Otherwise the call fails with kTooLarge.
-///
-/// A node of release 0.3 cannot receive headers. A message that has some fails for that recipient
-/// with kVersion, without being sent.
 using Headers = std::map<std::string, std::string>;
 
 }  // namespace ginnel

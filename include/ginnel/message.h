@@ -226,8 +226,7 @@ class GINNEL_EXPORT Request : public Message {
   ///
   /// Errors that leave the request pending: kWouldBlock (the send window is full; see
   /// Node::on_writable()), kTooLarge (over 16 MiB), kUsage (invalid headers, or any in the response
-  /// to a gossip query), kVersion (headers for a requester of release 0.3). Otherwise: kClosed
-  /// (already answered, or the node is closed).
+  /// to a gossip query). Otherwise: kClosed (already answered, or the node is closed).
   Result<void, Error> reply(std::span<const std::byte> data,
                             const ReplyOptions& options = {}) const {
     return state_->respond(std::nullopt, data, options.headers);

@@ -366,7 +366,7 @@ class GINNEL_EXPORT Node {
   /// listeners are tried until a server accepts the connection.
   ///
   /// Errors: those of open_stream(), kRefused (the text says why), kLimit (also for descriptors),
-  /// kFile (no loopback interface), kVersion (`peer` runs 0.3), kUsage (on Windows).
+  /// kFile (no loopback interface), kUsage (on Windows).
   Future<Result<Socket, Error>> dial(std::string_view peer, std::uint16_t port,
                                      std::chrono::nanoseconds timeout);
   /// For clients that make their own connections: each one to the returned path is dialed to
@@ -462,7 +462,7 @@ class GINNEL_EXPORT Node {
   ///
   /// That holds for every node that is online with one of this node's hubs, or that connects to one
   /// later. So that one node cannot block the call, it gives up on a node after 5 s, and on a hub
-  /// after 10 s if another one has confirmed. A hub of release 0.3 cannot confirm, and gets 1 s.
+  /// after 10 s if another one has confirmed.
   ///
   /// Errors: kTimeout (the text says if this node is offline), kNotRunning, kClosed.
   Future<Result<void, Error>> wait_visible(std::chrono::nanoseconds timeout);

@@ -75,9 +75,7 @@ struct OutboxSendOptions {
   /// An id of up to 64 bytes, such as an order number, by which the receiver can also recognize a
   /// message that was stored twice. Default: a random one.
   std::string id = {};
-  /// See headers.h. They are stored, and are the same in every redelivery. If a named receiver runs
-  /// release 0.3, the message becomes a dead letter; one to `@any` waits for a newer consumer. That
-  /// release cannot open a file that has ever held headers.
+  /// See headers.h. They are stored, and are the same in every redelivery.
   Headers headers = {};
 };
 

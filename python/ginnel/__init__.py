@@ -15,7 +15,7 @@ These conventions apply throughout:
   1 to 64 bytes. `data` is a bytes-like object, or a string that is encoded as UTF-8.
 - `headers` maps names to values, both strings, and arrives as `Message.headers`. A name is 1 to 255 printable ASCII
   characters other than space and `:`, and a value has no control characters other than tab. The limit is 128 headers
-  and 16 KiB. For a recipient of release 0.3, a message with headers fails with `Code.VERSION`.
+  and 16 KiB.
 - To subscribe to the messages or requests of all channels with a prefix, end it in `*`, as in `"tele.*"`.
 - Durations are in seconds, and timestamps are seconds since the Unix epoch.
 - Failures raise `GinnelError`. "Fails with `Code.TIMEOUT`" refers to its `code` attribute. With that

@@ -103,7 +103,7 @@ class Outbox:
         Delivery is attempted for `ttl` seconds (None: no limit), which
         requires an `on_expired` handler. Concurrent calls share a commit. The id is random, unless `id` gives one of
         up to 64 bytes, by which the receiver can also recognize a message that was stored twice. `headers` are the
-        same in every redelivery. Release 0.3 cannot open a file that has ever held some.
+        same in every redelivery.
 
         Fails with `Code.LIMIT` if the outbox is full, and with `Code.FILE` if the disk is full or has failed.
         """

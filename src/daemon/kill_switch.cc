@@ -62,8 +62,6 @@ Result<void, Error> KillSwitch::load(Firewall firewall) {
   firewall.tcp_servers = *tcp_servers_;
   const std::string body = firewall.kill_switch_table();
   const std::uint64_t version = table_.version();
-  // Compatibility with 0.3: its guide had the host's ruleset include the file, and nft would reject
-  // it as a whole.
   if (auto done = load_table(body); !done) return done;
   // The file is best effort, because `up --block-only` builds the rules again during boot.
   const auto file = directory_ / kKillSwitchFile;

@@ -6,7 +6,7 @@
 namespace ginnel::outbox {
 namespace {
 
-// Compatibility with 0.3: it opens only version 2, so a file keeps that until it must store
+// State from 0.3: it opens only version 2, so a file keeps that until it must store
 // headers.
 constexpr const char* kSchemaVersion = "2";
 constexpr const char* kSchemaVersionWithHeaders = "3";

@@ -80,7 +80,7 @@ TEST(SqliteStorage, FlippedBitIsReportedOrHarmless) {
   }
 }
 
-// Compatibility with 0.3: it opens only version 2.
+// State from 0.3: it opens only version 2.
 TEST(SqliteStorage, SchemaChangesOnlyWithTheFirstHeaders) {
   const TemporaryFile file;
   const auto version = [&] {

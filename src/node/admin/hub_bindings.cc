@@ -1,4 +1,4 @@
-// Compatibility with 0.3: its invitations left a hub's name and address open, so an admin signs
+// State from 0.3: its invitations left a hub's name and address open, so an admin signs
 // them afterward.
 #include <ginnel/remedy.h>
 

@@ -35,11 +35,11 @@ inline constexpr const char* kElectionStatusRecord = "election-status";
 // When the state was restored from a backup, as a record version. See EnrollmentServer.
 inline constexpr const char* kRestoredRecord = "restored";
 
-// Compatibility with 0.3: present once a record was stored that it cannot read. The driver then
+// State from 0.3: present once a record was stored that it cannot read. The driver then
 // gives the database a schema version that 0.3 refuses.
 inline constexpr const char* kNewFormatsRecord = "new-formats";
 
-// Where this node last reached its WireGuard clients. 0.3 ignores it.
+// Where this node last reached its WireGuard clients.
 inline constexpr const char* kClientEndpointsRecord = "client-endpoints";
 
 // Whether a stored row can be trusted to be the last one that this node wrote.

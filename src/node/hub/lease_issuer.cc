@@ -174,7 +174,7 @@ LeaseIssuer::Admission LeaseIssuer::replace(Instant now, const JoinRequest& requ
 LeaseIssuer::Admission LeaseIssuer::admit(Instant now, const JoinRequest& request,
                                           const std::optional<records::Member>& former) {
   if (!has_quota_for(request.invitation.hash)) return hub_is_full();
-  // Compatibility with 0.3: its tokens for hubs may lack a name or an address.
+  // State from 0.3: its tokens for hubs may lack a name or an address.
   const bool fixes_claim = request.terms.ipv4 && !request.terms.name.empty();
   if (request.id.is_hub() && !fixes_claim && authority_.requires_bound_hubs())
     return refusal(RejectCode::kNotAllowed,

@@ -35,7 +35,7 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
                             &records::Record::signer) > 0;
 }
 
-// Compatibility with 0.3: whether it would take this record on its disk for corruption.
+// State from 0.3: whether it would take this record on its disk for corruption.
 bool has_new_format(const records::Record& record) {
   return record.body.index() >= records::kind_of<records::NetworkLevel>() ||
          records::required_level(record.body) > records::kBaseLevel;

@@ -52,7 +52,7 @@ bool Authority::permits(const Provenance& from, const Claim& claim) const {
   return is_bound(from) || !requires_bound_hubs();
 }
 
-// Compatibility with 0.3: until a hub is bound, the other hubs' leases are the best evidence.
+// State from 0.3: until a hub is bound, the other hubs' leases are the best evidence.
 bool Authority::is_address_disputed(const Membership& presented) const {
   const Provenance from = presented.provenance();
   if (!from.id.is_hub() || is_bound(from)) return false;

@@ -28,7 +28,7 @@ class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a row's encoding changes.
   static constexpr int kSchemaVersion = 3;
-  // Compatibility with 0.3: it takes a signed record that it cannot read for corruption. A database
+  // State from 0.3: it takes a signed record that it cannot read for corruption. A database
   // with the following row therefore has this version, which 0.3 refuses and leaves
   // untouched.
   static constexpr int kSchemaVersionWithNewFormats = 4;
