@@ -88,32 +88,3 @@ def test_memory_of_5000_idle_connections(start, exit_stack, method):
     growth = [round(resident_megabytes(pid) - start, 1) for pid, start in zip(pids, before)]
     print(f"{method}: the client grew by {growth[0]} MB, and the server by {growth[1]} MB from {before[1]:.1f} MB")
     assert max(growth) < 100 and all(map(echoes, connections[::10]))
-
-
-PREVIOUS_RELEASE = """
-import ginnel, sys
-with ginnel.Node.create("old", sys.argv[1], "127.0.0.1:0", linger=0) as node:
-    held = []
-    node.on_stream("logs", held.append)
-    node.on_request("open", lambda request: held.append(node.open_stream(request.text, "logs")) or "opened")
-    node.on_request("count", lambda request: str(len(held)))
-    node.wait_online(60)
-    print(node.admin().invite(), "ready", sep="\\n", flush=True)
-    sys.stdin.read()
-"""
-
-
-@pytest.mark.slow
-def test_the_previous_release_gets_no_more_streams_than_it_can_hold(api, previous_build, workdir, exit_stack):
-    old = Program([sys.executable, "-B", "-c", PREVIOUS_RELEASE, f"{workdir}/old"],
-                  os.environ | {"PYTHONPATH": str(previous_build.parents[1] / "python"),
-                                "GINNEL_LIBRARY": str(previous_build / "lib/libginnel.so")})
-    exit_stack.callback(old.wait)
-    old.wait_for("ready", TIMEOUT)
-    node, held = exit_stack.enter_context(api.Node.join(old.lines[0], "new", f"{workdir}/new", linger=0)), []
-    node.on_stream("logs", held.append)
-    assert node.request("old", "open", "new", TIMEOUT).text == "opened"
-    with pytest.raises(api.GinnelError, match="0.3, which allows 256 streams"):
-        for _ in range(400):
-            held.append(node.open_stream("old", "logs", TIMEOUT))
-    wait_for("it has all streams, and still gets requests", lambda: node.request("old", "count", "").text == "256")

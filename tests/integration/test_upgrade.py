@@ -1,9 +1,8 @@
 """Upgrades a running network from the real previous release, and rolls it back. Run it with `./dev nightly upgrade`."""
-import contextlib
 import itertools
+import json
 import queue
 import random
-import select
 import socket
 import subprocess
 import sys
@@ -12,9 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from support.daemon import Daemon, start_hub, start_peer
+from support import releases
+from support.daemon import Daemon, start_hub
 from support.hub_cluster import drop_packets_from
-from support.mesh import RELAYED, NodeFailed
+from support.mesh import RELAYED
 from support.polling import TIMEOUT, wait_until
 from support.program import Program
 from support.upgrade.network import RECOVERY_SECONDS, Build, Network, eventually
@@ -23,8 +23,6 @@ from support.upgrade.workloads import Kv, Lock, Messaging, Tcp, start_phone, wor
 pytestmark = [pytest.mark.netns, pytest.mark.slow, pytest.mark.requires("wg", "wireguard-go")]
 
 ALLOW_MEMBERS = '[[allow]]\nfrom = ["*"]\nto = ["*"]\nwhat = ["*"]\n'
-# Only the newest level can express this rule.
-ALLOW_OWNERS = '[[allow]]\nfrom = ["owner:*"]\nto = ["owner:self"]\nwhat = ["tcp/22"]\n'
 
 
 @pytest.fixture
@@ -35,6 +33,10 @@ def old(previous_build):
 @pytest.fixture
 def new(build_dir):
     return Build("new", build_dir)
+
+
+def python_environment(build):
+    return {"PYTHONPATH": str(build.dir / "python")}
 
 
 class Rollout:
@@ -116,10 +118,10 @@ class Administration:
         self.admins[1].cli("admin", "add", "--root-key", f"{network.hub.dir}/state/root.key")
         self.apply_policy(network.hub)
 
-    def apply_policy(self, admin, rules=ALLOW_MEMBERS):
+    def apply_policy(self, admin):
         marker = f"192.0.{next(self.numbers)}.0/24"
         admin.cli("policy", "apply", "-", "--confirm",
-                  text=f'{rules}[[allow]]\nfrom = ["{marker}"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
+                  text=f'{ALLOW_MEMBERS}[[allow]]\nfrom = ["{marker}"]\nto = ["*"]\nwhat = ["tcp/22"]\n')
         self.policy_marker = marker
         self.verify_records()
 
@@ -168,40 +170,7 @@ def assert_connected(guest, network):
         eventually(f"{guest.name} reaches {node.name}", lambda: guest.reaches(node))
 
 
-def raise_level(network, administration, straggler, old, new):
-    hub, identity = network.hub, straggler.identity()
-    level = hub.json("level")
-    assert level["level"] < level["newest"]
-    with pytest.raises(NodeFailed, match="level"):
-        administration.apply_policy(hub, ALLOW_MEMBERS + ALLOW_OWNERS)
-    eventually("only the straggler is too old", lambda: [(straggler.name, "too old")] == [
-        (row["name"], row["state"]) for row in hub.json("level")["nodes"]])
-    refusal = hub.call("level", "--raise")
-    assert refusal.returncode != 0 and straggler.name in refusal.stdout + refusal.stderr
-    assert hub.json("level")["level"] == level["level"]
-
-    token = hub.cli("invite")
-    hub.cli("level", "--raise", "--force")
-    for node in network.daemons:
-        eventually(f"{node.name} is at the new level", lambda: node.json("level")["level"] == level["newest"])
-    administration.apply_policy(hub, ALLOW_MEMBERS + ALLOW_OWNERS)
-    eventually("the straggler reports a version error", lambda: "E_VERSION" in straggler.health_codes())
-    assert not straggler.reaches(hub) and not straggler.reaches(network.alice)
-    latecomer = administration.guest(old)
-    with pytest.raises(NodeFailed, match="upgrade this node"):  # 0.3.0 shows the hub's text, but with E_DENIED
-        latecomer.join(token, "--no-tun")
-
-    latecomer.install(new)
-    administration.enroll(latecomer, token, hub)
-    straggler.stop()
-    straggler.install(new)
-    straggler.up()
-    assert_connected(straggler, network)
-    assert straggler.identity() == identity
-    eventually("the straggler has the new policy", lambda: "owner:self" in straggler.cli("policy", "show"))
-
-
-def test_upgrade_roll_back_and_raise_the_level(old, new, seed, workdir, exit_stack):
+def test_upgrade_and_roll_back(old, new, seed, workdir, exit_stack):
     network = Network(old, 3, exit_stack, workdir)
     network.start_with_tokens()
     administration = Administration(network, old, new)
@@ -223,10 +192,35 @@ def test_upgrade_roll_back_and_raise_the_level(old, new, seed, workdir, exit_sta
     for _ in rollout.install(new):
         administration.verify_records()
     assert_connected(straggler, network)
-    raise_level(network, administration, straggler, old, new)
     administration.enroll(administration.guest(new), oldest_token, hub)
-    rollout.verify("raising the level")
+    rollout.verify("the last join")
     rollout.finish()
+
+
+def test_network_of_release_0_3_at_level_1(old, new, skew_library, private_network, workdir, exit_stack):
+    """The previous release creates networks at level 2, so this one starts from the frozen state of 0.3."""
+    state = releases.restore(releases.RELEASES_DIR / "0.3.0", Path(workdir, "network"))
+    now = json.loads((state / "facts.json").read_text())["time"] + 3600
+    networks = {build: releases.Network(str(build.dir / "ginnel"), skew_library, state, now) for build in (old, new)}
+    numbers = itertools.count()
+
+    def start(node):
+        exit_stack.callback(node.shut_down)
+        node.up(wait_online=True)
+        return node
+
+    for level in (1, 2):
+        for hub_build, peer_build in ((old, new), (new, old), (old, new)):
+            hub, alice = start(networks[hub_build].node("hub")), start(networks[peer_build].node("alice"))
+            guest = start(networks[peer_build].join(f"guest-{next(numbers)}", hub.invite(1)))
+            for node, other in ((guest, alice), (alice, hub)):
+                eventually(f"{node.name} reaches {other.name}", lambda: not node.call("ping", other.name, "-c1").returncode)
+            for node in (guest, alice, hub):
+                assert json.loads(node.run("level", "--json"))["level"] == level
+                node.shut_down()
+        hub = start(networks[new].node("hub"))
+        hub.run("level", "--raise")
+        hub.shut_down()
 
 
 def test_shared_secret_network(old, new, seed, workdir, exit_stack):
@@ -255,25 +249,22 @@ def mixed(old, new, workdir, exit_stack):
     return network
 
 
-def test_attached_program_works_or_gets_a_version_error(mixed, old, new, exit_stack):
+def test_attached_program_works(mixed, old, new, exit_stack):
     def attach(build, node, command):
         program = Program(worker_command(build, node.name, "attached", node), None)
         exit_stack.callback(program.process.kill)
-        with contextlib.suppress(BrokenPipeError):  # it has already been refused
-            program.send_line(command)
+        program.send_line(command)
         return program
 
     attach(old, mixed.hub, "on_request 1 inline work 0 0")
     for build, node in ((old, mixed.alice), (new, mixed.bob)):
         program = attach(build, node, f"request_waiting 2 hub work 32 {1000 * TIMEOUT}")
-        outcome = eventually(f"the {build.name} program gets a reply or a version error", lambda: [
-            line for line in program.lines + program.errors if "done 2 OK" in line or "E_VERSION" in line])
-        print(f"{build.name} program, {node.build.name} daemon: {outcome[0]}")
+        eventually(f"the {build.name} program gets a reply", lambda: any("done 2 OK" in line for line in program.lines))
 
 
 @pytest.mark.parametrize("hub_release", ["old", "new"])
 def test_previous_release_finds_a_visible_subscription(api, old, new, hub_release, workdir, exit_stack):
-    hub = start_hub(str(old.dir / "ginnel"), workdir)  # a network of this release would refuse the previous one
+    hub = start_hub(str(old.dir / "ginnel"), workdir)
     if hub_release == "new":
         hub.shut_down()
         hub = Daemon(str(new.dir / "ginnel"), hub.dir)
@@ -285,8 +276,8 @@ def test_previous_release_finds_a_visible_subscription(api, old, new, hub_releas
               "    print('online', flush=True)\n"
               "    for channel in sys.stdin:\n"
               "        node.publish(channel.strip(), channel.strip())")
-    environment = {"PYTHONPATH": str(old.dir.parents[1] / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
-    publisher = Program([sys.executable, "-B", "-c", script, hub.run("invite").strip(), f"{workdir}/publisher"], environment)
+    publisher = Program([sys.executable, "-B", "-c", script, hub.run("invite").strip(), f"{workdir}/publisher"],
+                        python_environment(old))
     exit_stack.callback(publisher.process.kill)
     publisher.wait_for("online")
     node = exit_stack.enter_context(api.Node.join(hub.run("invite").strip(), "app", f"{workdir}/app"))
@@ -299,7 +290,7 @@ def test_previous_release_finds_a_visible_subscription(api, old, new, hub_releas
 
 
 @pytest.mark.parametrize("client_name, server_name", [("alice", "bob"), ("bob", "alice")])
-def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server_name, exit_stack):
+def test_forwarded_port_works(mixed, client_name, server_name, exit_stack):
     def log_of(node):
         return Path(f"{node.dir}-command.log")
 
@@ -315,14 +306,7 @@ def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server
     start(client, "forward", "8001", f"{server.name}:8000")
     with client.ns.entered():
         near = exit_stack.enter_context(socket.create_connection(("127.0.0.1", 8001), TIMEOUT))
-    # Either the connection arrives, or it is closed.
-    ready, _, _ = select.select([listener, near], [], [], TIMEOUT)
-    assert ready, "the connection hangs"
-    if near in ready:
-        # An incoming connection is refused by the daemon, before `serve` sees it.
-        log = log_of(client) if client is mixed.alice else Path(server.log)
-        eventually("the new side reports a version error", lambda: "E_VERSION" in log.read_text())
-        return
+    listener.settimeout(TIMEOUT)
     far = exit_stack.enter_context(listener.accept()[0])
     far.settimeout(TIMEOUT)
     for source, target in ((near, far), (far, near)):
@@ -333,104 +317,37 @@ def test_forwarded_port_works_or_gets_a_version_error(mixed, client_name, server
 TRACE = {"traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
 
 
-def test_headers_fail_only_for_the_previous_release(api, old, new, workdir, exit_stack):
-    def start(daemon, *arguments):
-        process = exit_stack.enter_context(subprocess.Popen(daemon.command(*arguments), stdout=subprocess.PIPE, text=True))
-        exit_stack.callback(process.kill)
-        return process
-
-    def read(count):
-        return [subscriber.stdout.readline().split()[-1] for _ in range(count)]
-
-    def answer(request):
-        with pytest.raises(api.GinnelError, match="E_VERSION"):
-            request.reply("with", headers=TRACE)
-        return "without"
-
+def test_headers_and_jobs_reach_the_previous_release(api, old, workdir, exit_stack):
     hub = start_hub(str(old.dir / "ginnel"), workdir)
     exit_stack.callback(hub.shut_down)
-    peer = start_peer(str(old.dir / "ginnel"), workdir, "peer", hub.run("invite"))
-    exit_stack.callback(peer.shut_down)
-    subscriber = start(peer, "sub", "jobs", "--consume")
-    start(peer, "reply", "work", "--", "echo", "old")
+    script = ("import ginnel, sys\n"
+              "with ginnel.Node.open(dir=sys.argv[1]) as node:\n"
+              "    node.on_message('jobs', lambda job: print(job.text, job.headers['traceparent'], flush=True))\n"
+              "    node.on_request('work', lambda request: request.reply('done', headers=request.headers))\n"
+              "    print('ready', flush=True)\n"
+              "    sys.stdin.read()")
+    consumer = Program([sys.executable, "-B", "-c", script, hub.dir], python_environment(old))
+    exit_stack.callback(consumer.process.kill)
+    consumer.wait_for("ready")
     node = exit_stack.enter_context(api.Node.join(hub.run("invite").strip(), "app", f"{workdir}/app"))
-    lost, published = queue.Queue(), queue.Queue()
-    node.on_undelivered(lost.put)
-
-    for number in range(100):  # before there is a session, and thus a known version
-        node.send("peer", "jobs", str(number), headers=TRACE if number % 2 else None)
-    assert read(50) == [str(number) for number in range(0, 100, 2)]
-    reports = [lost.get(timeout=TIMEOUT) for _ in range(50)]
-    assert [(int(report.data), report.error.code, report.sent, report.headers) for report in reports] == [
-        (number, api.Code.VERSION, False, TRACE) for number in range(1, 100, 2)]
-
-    with node.on_message("jobs", published.put):
-        eventually("both subscribers are known", lambda: len(node.diagnostics().subscribers("jobs")) == 2)
-        node.publish("jobs", "news", headers=TRACE)
-        assert published.get(timeout=TIMEOUT).headers == TRACE
-        assert lost.get(timeout=TIMEOUT).error.code == api.Code.VERSION
-    assert [failure.error.code for failure in node.send_acked("peer", "jobs", "x", headers=TRACE)] == [api.Code.VERSION]
-
-    assert node.request("peer", "work", "", wait_for_responder=True).text == "old\n"
-    for target in ("peer", "@any"):
-        with pytest.raises(api.GinnelError, match="E_VERSION"):
-            node.request(target, "work", "", headers=TRACE)
-    with node.on_request("work", lambda _: "new"):
-        assert {node.request("@any", "work", "", headers=TRACE).text for _ in range(10)} == {"new"}
-    node.on_request("answer", answer)
-    assert peer.run("req", "app", "answer", "") == "without"
-
+    assert node.request("hub-a", "work", "", headers=TRACE, wait_for_responder=True).headers == TRACE
     outbox = node.open_outbox()
-    ids = [outbox.send("peer", "jobs", f"durable-{number}", headers=TRACE if number == 1 else None) for number in range(3)]
-    outbox.flush(TIMEOUT)
-    assert read(2) == ["durable-0", "durable-2"]
-    [letter] = outbox.dead_letters()
-    assert (letter.id, letter.delivery_count, letter.headers) == (ids[1], 0, TRACE) and "E_VERSION" in letter.reason
-
     for number in range(40):
-        outbox.send("@any", "jobs", f"job-{number}", headers=TRACE if number < 20 else None)
-    assert sorted(read(20)) == [f"job-{number}" for number in range(20, 40)]
-    with pytest.raises(TimeoutError, match="cannot receive headers"):
-        outbox.flush(0.1)
-    # The new consumer is busy while the old one has free slots.
-    with node.on_message("jobs", lambda message: (time.sleep(0.1), published.put(message))):
-        outbox.flush(TIMEOUT)
-    assert [message.headers for message in published.queue] == [TRACE] * 20
-
-    peer.shut_down()
-    node.send("peer", "jobs", "queued", headers=TRACE)
-    upgraded = Daemon(str(new.dir / "ginnel"), peer.dir)
-    upgraded.up()
-    exit_stack.callback(upgraded.shut_down)
-    subscriber = start(upgraded, "sub", "jobs", "--consume")
-    assert read(1) == ["queued"]
-    outbox.retry_dead_letter(ids[1])
-    assert read(1) == ["durable-1"]
-
-    upgraded.shut_down()
-    node.send("peer", "jobs", "rolled back", headers=TRACE)
-    peer.up()
-    assert lost.get(timeout=TIMEOUT).error.code == api.Code.VERSION
-    assert node.close() == 52  # all that was reported above
+        outbox.send("@any", "jobs", f"job-{number}", headers=TRACE)
+    outbox.flush(TIMEOUT)
+    expected = {f"job-{number} {TRACE['traceparent']}" for number in range(40)}
+    eventually("every job has arrived", lambda: expected <= set(consumer.lines))
 
 
-def test_previous_release_opens_an_outbox_unless_it_has_held_headers(api, old, workdir):
+def test_both_releases_open_an_outbox(api, old, workdir):
     path = Path(workdir, "outbox.db")
-
-    def send_with_previous_release():
-        script = ("import ginnel, sys\n"
-                  "with ginnel.Node.create('old', sys.argv[1], '127.0.0.1:0') as node:\n"
-                  "    node.open_outbox(sys.argv[2]).send('nobody', 'jobs', 'old')")
-        environment = {"PYTHONPATH": str(old.dir.parents[1] / "python"), "GINNEL_LIBRARY": str(old.dir / "lib/libginnel.so")}
-        return subprocess.run([sys.executable, "-B", "-c", script, f"{workdir}/old", path], env=environment,
-                              capture_output=True, text=True, timeout=TIMEOUT, check=False).stderr
-
+    script = ("import ginnel, sys\n"
+              "with ginnel.Node.create('old', sys.argv[1], '127.0.0.1:0') as node:\n"
+              "    node.open_outbox(sys.argv[2]).send('nobody', 'jobs', 'old')")
     with api.Node.create("new", f"{workdir}/new", "127.0.0.1:0") as node:
-        for count, headers in ((2, None), (4, TRACE)):
-            assert send_with_previous_release() == ""
+        for count, headers in ((2, None), (4, TRACE), (6, None)):
+            subprocess.run([sys.executable, "-B", "-c", script, f"{workdir}/old", path], env=python_environment(old),
+                           timeout=TIMEOUT, check=True)
             with node.open_outbox(path) as outbox:
                 outbox.send("nobody", "jobs", "new", headers=headers)
                 assert outbox.pending == count
-        before = path.read_bytes()
-        assert "E_VERSION" in send_with_previous_release()
-        assert path.read_bytes() == before

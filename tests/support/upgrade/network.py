@@ -95,8 +95,7 @@ class Network:
     def invite(admin, node):
         if not node.public_address:
             return admin.cli("invite")
-        # The previous release can leave a hub's name open, which the raise must then sign.
-        return admin.cli("invite", "--hub", *([] if admin.build.name == "old" else ["--name", node.name]))
+        return admin.cli("invite", "--hub", "--name", node.name)
 
     def guest(self, build, name, is_hub=False):
         """Returns a further node, which has not joined. All guests share one host."""
