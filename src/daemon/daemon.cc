@@ -12,7 +12,6 @@
 #include "daemon/node_web_ui.h"
 #include "daemon/port_streams.h"
 #include "daemon/proxy_names.h"
-#include "daemon/version.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
 #include "io/linux/local_socket.h"
@@ -29,6 +28,7 @@
 namespace ginnel::daemon {
 namespace {
 
+constexpr std::string_view kVersion = GINNEL_VERSION;
 constexpr const char* kShortNamesRecord = "short-names";
 
 // State key that keeps the TUN device name stable across restarts.

@@ -3,7 +3,7 @@
 #include <ginnel/remedy.h>
 
 #include "io/file.h"
-#include "runtime/setup.h"
+#include "runtime/store/state_paths.h"
 
 namespace ginnel::runtime {
 

@@ -11,7 +11,7 @@
 
 #include "base/address.h"
 #include "base/instant.h"
-#include "runtime/store/state_paths.h"
+#include "runtime/startup_state.h"
 
 namespace ginnel::runtime {
 
@@ -76,6 +76,15 @@ Result<NodeSummary, Error> join_node(const JoinOptions& options);
 
 // Whether the token is from `invite --ephemeral`, and so needs join_ephemeral() instead.
 bool is_ephemeral_token(std::string_view text);
+
+// Enrolls a new identity with an ephemeral token, keeping it only in memory. Reads ginnel.toml if
+// it exists, and writes nothing. Errors: those of join_node(), kConfig*.
+Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
+                                           const GetEnvironment& get_environment);
+// Like join_ephemeral(), but first reserves `options.paths.socket` with a lock file next to it.
+// Also fails with kAlreadyRunning.
+Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
+                                                       const GetEnvironment& get_environment);
 
 // Removes the hubs that join added to ginnel.toml, so the node can join another network.
 // Hand-written entries (those without a key) are preserved. Errors: kFile, kPermission.

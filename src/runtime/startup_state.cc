@@ -66,6 +66,12 @@ Result<std::optional<wire::SharedSecretKeys>, Error> load_secret_network(
 
 }  // namespace
 
+Result<io::LockFile, Error> acquire_node_lock(const std::filesystem::path& path) {
+  auto lock = io::LockFile::acquire(path);
+  if (!lock) return Fail(lock_error(lock.error()));
+  return lock;
+}
+
 Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
                                                const GetEnvironment& get_environment) {
   std::error_code ignored;
@@ -87,22 +93,10 @@ Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
   auto secret_network = load_secret_network(*config, (*identity)->enrollment);
   if (!secret_network) return Fail(secret_network.error());
   if (auto unused = check_no_ephemeral_daemon(paths); !unused) return Fail(unused.error());
-  auto lock = io::LockFile::acquire(paths.state / "lock");
-  if (!lock) return Fail(lock_error(lock.error()));
+  auto lock = acquire_node_lock(paths.state / "lock");
+  if (!lock) return Fail(lock.error());
   return StartupState{std::move(*lock),   std::move(*store),          std::move(**identity),
                       std::move(*config), *std::move(secret_network), get_environment};
-}
-
-Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
-                                                       const GetEnvironment& get_environment) {
-  const std::filesystem::path& socket = options.paths.socket;
-  if (auto created = io::make_directory(socket.parent_path(), 0755); !created)
-    return Fail(created.error());
-  auto lock = io::LockFile::acquire(ephemeral_lock_path(options.paths));
-  if (!lock) return Fail(lock_error(lock.error()));
-  auto state = join_ephemeral(options, get_environment);
-  if (state) state->lock = *std::move(lock);
-  return state;
 }
 
 }  // namespace ginnel::runtime

@@ -3,7 +3,6 @@
 #pragma once
 #include "io/file.h"
 #include "runtime/config_file.h"
-#include "runtime/setup.h"
 #include "runtime/store/enrollment.h"
 #include "runtime/store/state_paths.h"
 
@@ -21,18 +20,12 @@ struct StartupState {
 
 Error not_joined_error(const store::StatePaths& paths);
 
+// Takes the lock file that only one process of a node may hold. Errors: kAlreadyRunning, kFile.
+Result<io::LockFile, Error> acquire_node_lock(const std::filesystem::path& path);
+
 // Errors: kNotJoined, kAlreadyRunning, kKeyUnreadable, kKeyFileMode, kConfig* (the text lists every
 // problem), kSecretWeak, kWrongNetwork (the secret belongs to another network), kPermission, kFile.
 Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
                                                const GetEnvironment& get_environment);
-
-// Enrolls a new identity with an ephemeral token, keeping it only in memory. Reads ginnel.toml if
-// it exists, and writes nothing. Errors: those of join_node(), kConfig*.
-Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
-                                           const GetEnvironment& get_environment);
-// Like join_ephemeral(), but first reserves `options.paths.socket` with a lock file next to it.
-// Also fails with kAlreadyRunning.
-Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
-                                                       const GetEnvironment& get_environment);
 
 }  // namespace ginnel::runtime

@@ -349,4 +349,16 @@ std::optional<std::string> reserved_name(const StatePaths& paths) {
   return own.enrollment.current_name();
 }
 
+Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
+                                                       const GetEnvironment& get_environment) {
+  const std::filesystem::path& socket = options.paths.socket;
+  if (auto created = io::make_directory(socket.parent_path(), 0755); !created)
+    return Fail(created.error());
+  auto lock = acquire_node_lock(ephemeral_lock_path(options.paths));
+  if (!lock) return Fail(lock.error());
+  auto state = join_ephemeral(options, get_environment);
+  if (state) state->lock = *std::move(lock);
+  return state;
+}
+
 }  // namespace ginnel::runtime
