@@ -49,7 +49,7 @@ target_link_libraries(ginnel-sim-mesh PRIVATE ginnel_sim_nodes)
 # For bench/scale.
 if(NOT WIN32)
   add_executable(fleet_generator ../bench/scale/fleet_generator.cc)
-  target_link_libraries(fleet_generator PRIVATE ginnel_runtime_engine)
+  target_link_libraries(fleet_generator PRIVATE ginnel_runtime)
   ginnel_compile_as(hot fleet_generator NODE)
 endif()
 add_executable(kv_worker EXCLUDE_FROM_ALL ../bench/scale/kv_worker.cc)

@@ -22,7 +22,7 @@
 #include "node/core/identity/bootstrap.h"
 #include "node/core/identity/joiner.h"
 #include "node/node.h"
-#include "runtime/outbox.h"
+#include "runtime/engine/socket_sink.h"
 
 namespace ginnel {
 namespace {

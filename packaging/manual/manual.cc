@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <fstream>
 
-#include "cli/help.h"
+#include "cli/help/help.h"
 
 namespace ginnel::cli {
 namespace {

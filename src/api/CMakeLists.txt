@@ -32,7 +32,7 @@ ginnel_module(backends COLD NODE
   SOURCES ${platform_sources}
     daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
-  DEPS ginnel_admin ginnel_api ginnel_runtime ginnel_status)
+  DEPS ginnel_admin ginnel_api ginnel_setup ginnel_status)
 ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test.cc
   embedded/loop_executor_test.cc ${platform_tests}
   DEPS ginnel_backends ginnel_memberlist)
@@ -41,7 +41,7 @@ ginnel_module(memberlist COLD
   SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
     memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
     memberlist/tuning.cc
-  DEPS ginnel_backends ginnel_runtime_gossip
+  DEPS ginnel_backends ginnel_gossip
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
 add_subdirectory(c)

@@ -1,5 +1,5 @@
 // What the edges share to transport a remedy and to put it into words. The wordings are in
-// api/library_hints.cc and runtime/doc/command_hints.cc.
+// api/library_hints.cc and local_api/doc/command_hints.cc.
 #pragma once
 #include <ginnel/error.h>
 

@@ -25,12 +25,13 @@ endblock()
 ginnel_module(version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 
 ginnel_module(cli COLD NODE
-  SOURCES allow_list.cc as_owner.cc attachment.cc background.cc bugreport.cc command.cc completion.cc daemon.cc document.cc
-    filter.cc help.cc help_config.cc help_errors.cc help_topics.cc humanize.cc input.cc known_peers.cc
-    lock_guard.cc lock_holder.cc message_writer.cc no_daemon.cc other_networks.cc paging.cc parse.cc progress.cc
-    qr_code.cc render.cc render_host.cc
-    render_nodes.cc reply_jobs.cc
-    run.cc service.cc standard_streams.cc table.cc tag_args.cc tar.cc
+  SOURCES allow_list.cc as_owner.cc attachment.cc background.cc bugreport.cc command.cc daemon.cc
+    document.cc filter.cc input.cc known_peers.cc lock_guard.cc lock_holder.cc message_writer.cc
+    no_daemon.cc other_networks.cc paging.cc parse.cc reply_jobs.cc run.cc service.cc
+    standard_streams.cc tag_args.cc tar.cc
+    help/completion.cc help/help.cc help/help_config.cc help/help_errors.cc help/help_topics.cc
+    render/humanize.cc render/progress.cc render/qr_code.cc render/render.cc render/render_host.cc
+    render/render_nodes.cc render/table.cc
     admin_call.cc commands/admin_keys.cc
     commands/policy.cc commands/admin.cc commands/backup.cc commands/cluster.cc
     commands/cluster_key.cc commands/config.cc commands/connectivity.cc commands/diagnostics.cc
@@ -41,12 +42,14 @@ ginnel_module(cli COLD NODE
     commands/level.cc commands/nodes.cc commands/request.cc commands/route.cc commands/setup.cc
     commands/shutdown.cc commands/status.cc commands/top.cc commands/wg.cc top/screen.cc
     top/top_view.cc commands/ip.cc commands/nc.cc
-  DEPS ginnel_apps ginnel_daemon ginnel_version
-  TESTS bugreport_test.cc commands_test.cc completion_test.cc filter_test.cc
-    help_test.cc parse_test.cc progress_test.cc render_test.cc
+  DEPS ginnel_apps ginnel_daemon ginnel_diagnostics ginnel_gossip_agent ginnel_version
+  TESTS bugreport_test.cc commands_test.cc help/completion_test.cc filter_test.cc
+    help/help_test.cc parse_test.cc render/progress_test.cc render/render_test.cc
     standard_streams_test.cc top/top_view_test.cc)
 target_link_libraries(ginnel_cli PRIVATE CLI11::CLI11 ${GINNEL_QRCODEGEN_LIBRARY})
 target_include_directories(ginnel_cli SYSTEM PRIVATE ${GINNEL_QRCODEGEN_INCLUDE_DIR})
+
+add_subdirectory(diagnostics)
 
 add_executable(ginnel main.cc)
 target_link_libraries(ginnel PRIVATE ginnel_cli)

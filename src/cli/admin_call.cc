@@ -6,9 +6,9 @@
 
 #include "base/join_text.h"
 #include "base/rfc3339.h"
+#include "config/values.h"
 #include "io/clock.h"
-#include "runtime/config/values.h"
-#include "runtime/store/signing_key_file.h"
+#include "store/signing_key_file.h"
 
 namespace ginnel::cli {
 

@@ -1,7 +1,7 @@
 // Calls to the daemon that may need the passphrase of its admin key.
 #pragma once
 #include "cli/daemon.h"
-#include "runtime/doc/admin.h"
+#include "local_api/doc/admin.h"
 
 namespace ginnel::cli {
 

@@ -2,7 +2,7 @@
 
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
-#include "runtime/config/suggest.h"
+#include "config/suggest.h"
 
 namespace ginnel::cli {
 namespace {

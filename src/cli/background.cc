@@ -12,9 +12,9 @@
 #include "daemon/run_daemon.h"
 #include "io/file.h"
 #include "io/linux/child_process.h"
-#include "runtime/local_api/error_document.h"
-#include "runtime/setup.h"
-#include "runtime/store/enrollment.h"
+#include "local_api/http/error_document.h"
+#include "setup/setup.h"
+#include "store/enrollment.h"
 
 namespace ginnel::cli {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "base/exit_code.h"
 #include "cli/context.h"
-#include "runtime/store/state_paths.h"
+#include "store/state_paths.h"
 
 namespace ginnel::cli {
 

@@ -18,9 +18,9 @@
 #include "cli/run.h"
 #include "crypto/base64.h"
 #include "crypto/dh.h"
-#include "runtime/api_server/server.h"
-#include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
+#include "local_api/doc/json_util.h"
+#include "local_api/http/error_document.h"
+#include "local_api/server/server.h"
 
 namespace ginnel::cli {
 namespace {

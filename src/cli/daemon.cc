@@ -8,8 +8,8 @@
 
 #include "apps/file_transfer/protocol/wire.h"
 #include "base/printable.h"
+#include "config/values.h"
 #include "io/clock.h"
-#include "runtime/config/values.h"
 
 namespace ginnel::cli {
 

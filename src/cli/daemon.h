@@ -7,9 +7,9 @@
 #include "apps/interrupted.h"
 #include "cli/command.h"
 #include "cli/document.h"
-#include "cli/render.h"
-#include "runtime/doc/calls.h"
-#include "runtime/local_api/client.h"
+#include "cli/render/render.h"
+#include "local_api/doc/calls.h"
+#include "local_api/http/client.h"
 
 namespace ginnel::cli {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/doc/codec.h"
+#include "local_api/doc/codec.h"
 
 namespace ginnel::cli {
 

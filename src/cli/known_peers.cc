@@ -2,8 +2,8 @@
 
 #include "base/peer_spec.h"
 #include "cli/daemon.h"
-#include "daemon/wait_reason.h"
-#include "runtime/local_api/percent_encoding.h"
+#include "daemon/api/wait_reason.h"
+#include "local_api/http/percent_encoding.h"
 
 namespace ginnel::cli {
 std::vector<const doc::Peer*> find_peers(const doc::Status& status, std::string_view name) {

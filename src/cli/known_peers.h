@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "cli/command.h"
-#include "runtime/doc/status.h"
+#include "local_api/doc/status.h"
 
 namespace ginnel::cli {
 

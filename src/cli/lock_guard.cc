@@ -11,7 +11,7 @@
 #include <thread>
 
 #include "io/system_error.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::cli {
 namespace {

@@ -10,8 +10,8 @@
 #include "api/daemon_client/daemon_client.h"
 #include "io/clock.h"
 #include "io/system_error.h"
-#include "runtime/doc/election.h"
-#include "runtime/local_api/client.h"
+#include "local_api/doc/election.h"
+#include "local_api/http/client.h"
 
 namespace ginnel::cli {
 namespace {

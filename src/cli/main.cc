@@ -10,7 +10,7 @@
 #include "cli/parse.h"
 #include "cli/run.h"
 #include "cli/standard_streams.h"
-#include "daemon/gateway/stack_driver.h"
+#include "daemon/tcp_switch/stack_driver.h"
 
 namespace {
 

@@ -2,7 +2,7 @@
 
 #include "api/client/send_queue.h"
 #include "cli/daemon.h"
-#include "daemon/wait_reason.h"
+#include "daemon/api/wait_reason.h"
 #include "io/clock.h"
 
 namespace ginnel::cli {

@@ -1,7 +1,7 @@
 #include "cli/paging.h"
 
 #include "cli/daemon.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::cli {
 

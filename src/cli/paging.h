@@ -1,7 +1,7 @@
 // The options and the footer that all listings share.
 #pragma once
 #include "cli/command.h"
-#include "runtime/doc/omitted.h"
+#include "local_api/doc/omitted.h"
 
 namespace ginnel::cli {
 

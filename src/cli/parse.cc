@@ -6,7 +6,7 @@
 #include <CLI/CLI.hpp>
 #include <deque>
 
-#include "runtime/config/suggest.h"
+#include "config/suggest.h"
 
 namespace ginnel::cli {
 namespace {

@@ -7,14 +7,14 @@
 #include <cstring>
 
 #include "base/printable.h"
-#include "cli/help.h"
+#include "cli/help/help.h"
 #include "cli/no_daemon.h"
 #include "cli/other_networks.h"
 #include "cli/parse.h"
 #include "cli/standard_streams.h"
 #include "io/system_error.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::cli {
 

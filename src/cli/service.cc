@@ -2,7 +2,7 @@
 
 #include "io/as_invoker.h"
 #include "io/linux/child_process.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "cli/context.h"
-#include "runtime/store/state_paths.h"
+#include "store/state_paths.h"
 
 namespace ginnel::cli {
 

@@ -4,26 +4,26 @@
 
 #include <algorithm>
 
-#include "daemon/control_socket.h"
-#include "daemon/forwarding_plane.h"
+#include "config/ports.h"
+#include "daemon/api/control_socket.h"
+#include "daemon/api/node_web_ui.h"
 #include "daemon/heap_trim.h"
 #include "daemon/host_network/nftables.h"
 #include "daemon/log/log.h"
-#include "daemon/node_web_ui.h"
-#include "daemon/port_streams.h"
-#include "daemon/proxy_names.h"
+#include "daemon/ports/port_streams.h"
+#include "daemon/ports/proxy_names.h"
+#include "daemon/tun/forwarding_plane.h"
 #include "io/clock.h"
 #include "io/linux/cores.h"
 #include "io/linux/local_socket.h"
 #include "io/linux/privileges.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/status/health.h"
+#include "local_api/status/peers.h"
+#include "local_api/status/responses.h"
+#include "local_api/status/subjects.h"
 #include "proto/records/codec.h"
-#include "runtime/config/ports.h"
-#include "runtime/doc/command_hints.h"
 #include "runtime/engine/host_network.h"
-#include "runtime/status/health.h"
-#include "runtime/status/peers.h"
-#include "runtime/status/responses.h"
-#include "runtime/status/subjects.h"
 
 namespace ginnel::daemon {
 namespace {

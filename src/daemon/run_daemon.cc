@@ -4,11 +4,11 @@
 #include "daemon/daemon.h"
 #include "daemon/heap_trim.h"
 #include "daemon/host_network/nftables.h"
-#include "daemon/kill_switch.h"
 #include "daemon/log/log.h"
+#include "daemon/routing/kill_switch.h"
 #include "daemon/systemd/systemd.h"
 #include "io/linux/descriptor_limit.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::daemon {
 namespace {

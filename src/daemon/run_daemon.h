@@ -3,8 +3,8 @@
 
 #include <functional>
 
-#include "runtime/setup.h"
-#include "runtime/store/state_paths.h"
+#include "setup/setup.h"
+#include "store/state_paths.h"
 
 namespace ginnel::daemon {
 

@@ -28,7 +28,7 @@ target_sources(broker_frames_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/api/broker/p
   ${PROJECT_SOURCE_DIR}/src/api/broker/endpoints_parse.cc)
 ginnel_fuzz(records DEPS ginnel::records)
 ginnel_fuzz(root_change DEPS ginnel::records)
-target_sources(root_change_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/runtime/admin/root_change.cc)
+target_sources(root_change_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/local_api/admin/root_change.cc)
 ginnel_fuzz(kv DEPS ginnel::kv)
 ginnel_fuzz(records_replicator DEPS ginnel::records)
 ginnel_fuzz(wire_network_info DEPS ginnel::wire)
@@ -42,10 +42,10 @@ ginnel_fuzz(dataplane_udp DEPS ginnel::dataplane)
 ginnel_fuzz(gossip_datagrams DEPS ginnel::base)
 # Compile only the parser, to avoid instrumenting the whole module.
 target_sources(gossip_datagrams_fuzz PRIVATE
-  ${PROJECT_SOURCE_DIR}/src/runtime/gossip/datagram_framing.cc)
+  ${PROJECT_SOURCE_DIR}/src/gossip/datagram_framing.cc)
 ginnel_fuzz(http_parser DEPS ginnel::base ginnel::http)
-target_sources(http_parser_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/runtime/local_api/page.cc
-  ${PROJECT_SOURCE_DIR}/src/runtime/local_api/percent_encoding.cc)
+target_sources(http_parser_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/local_api/http/page.cc
+  ${PROJECT_SOURCE_DIR}/src/local_api/http/percent_encoding.cc)
 ginnel_fuzz(channels DEPS ginnel::channels)
 ginnel_fuzz(kcp_input DEPS ginnel::kcp)
 ginnel_fuzz(link_trace DEPS ginnel::base)
@@ -70,12 +70,12 @@ ginnel_fuzz(swim_serf DEPS ginnel::swim)
 ginnel_fuzz(swim_stream DEPS ginnel::swim)
 if(GINNEL_BUILD_DAEMON)
   ginnel_fuzz(dns_message DEPS ginnel::dns)
-  ginnel_fuzz(policy DEPS ginnel::dns)
+  ginnel_fuzz(policy DEPS ginnel::config ginnel::dns)
   ginnel_fuzz(etcd_responses DEPS ginnel::etcd_campaign)
   ginnel_fuzz(transfer_stream DEPS ginnel::transfer_protocol)
   ginnel_fuzz(proxy_handshake DEPS ginnel::base ginnel::http)
   target_sources(proxy_handshake_fuzz PRIVATE
-    ${PROJECT_SOURCE_DIR}/src/daemon/gateway/proxy_handshake.cc)
+    ${PROJECT_SOURCE_DIR}/src/daemon/tcp_switch/proxy_handshake.cc)
   ginnel_fuzz(time_servers DEPS ginnel_io)
   target_sources(time_servers_fuzz PRIVATE
     ${PROJECT_SOURCE_DIR}/src/daemon/host_network/time_servers.cc)

@@ -1,7 +1,7 @@
 #include <cstdint>
 
 #include "base/assert.h"
-#include "runtime/etcd/storage.h"
+#include "daemon/etcd/storage.h"
 
 namespace ginnel::etcd {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "gossip/datagram_framing.h"
 #include "proto/swim/limits.h"
-#include "runtime/gossip/datagram_framing.h"
 
 namespace {
 

@@ -1,8 +1,8 @@
 #include <cstdint>
 
 #include "base/assert.h"
+#include "local_api/http/page.h"
 #include "proto/http/parser.h"
-#include "runtime/local_api/page.h"
 
 namespace {
 

@@ -1,9 +1,9 @@
 // Parses the input as encoded DNS settings and as a policy file. What is valid must survive
 // encoding and formatting, and all its names must be servable.
 #include "base/assert.h"
+#include "config/policy_file.h"
 #include "daemon/dns/name_table.h"
 #include "proto/wire/signing.h"
-#include "runtime/config/policy_file.h"
 
 using namespace ginnel;
 

@@ -1,4 +1,4 @@
-#include "daemon/gateway/proxy_handshake.h"
+#include "daemon/tcp_switch/proxy_handshake.h"
 
 #include "base/assert.h"
 

@@ -1,8 +1,8 @@
 // Parses the input as a request for the root key, and as the records that it has signed.
 #include "base/assert.h"
 #include "base/printable.h"
+#include "local_api/admin/root_change.h"
 #include "proto/records/codec.h"
-#include "runtime/admin/root_change.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace ginnel;

@@ -1,4 +1,4 @@
-#include "daemon/gateway/testing/hostile_peer.h"
+#include "daemon/tcp_switch/testing/hostile_peer.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using Mode = ginnel::gateway::TcpStack::Mode;

@@ -29,7 +29,7 @@ target_compile_options(slow_disk PRIVATE -fno-sanitize=all)
 
 add_executable(hostile_flood programs/hostile/proc_stats.cc programs/hostile/insider.cc programs/hostile/main.cc
   programs/hostile/outsider.cc programs/hostile/seeds.cc)
-target_link_libraries(hostile_flood PRIVATE ginnel_runtime)
+target_link_libraries(hostile_flood PRIVATE ginnel_setup)
 ginnel_compile_as(hot hostile_flood NODE)
 set_target_properties(hostile_flood PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 

@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "local_api/admin/calls.h"
 #include "proto/wire/token.h"
-#include "runtime/admin/calls.h"
-#include "runtime/store/signing_key_file.h"
+#include "store/signing_key_file.h"
 
 namespace ginnel::api {
 namespace {

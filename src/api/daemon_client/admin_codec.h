@@ -1,7 +1,7 @@
 // Translates the library's administrative calls to those of the local API, for both backends.
 #pragma once
 #include "api/admin_request.h"
-#include "runtime/admin/admin_api.h"
+#include "local_api/admin/admin_api.h"
 
 namespace ginnel::api {
 

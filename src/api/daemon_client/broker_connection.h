@@ -5,7 +5,7 @@
 
 #include "api/client/client.h"
 #include "io/event_loop.h"
-#include "runtime/local_api/buffered_socket.h"
+#include "local_api/http/buffered_socket.h"
 
 namespace ginnel::api {
 

@@ -1,6 +1,6 @@
 // The metadata store through the daemon's /v1/metadata endpoints.
 #include "api/daemon_client/daemon_client.h"
-#include "runtime/doc/cluster.h"
+#include "local_api/doc/cluster.h"
 
 namespace ginnel::api {
 

@@ -2,8 +2,8 @@
 
 #include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/local_api/client.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/http/client.h"
 
 namespace ginnel::api {
 

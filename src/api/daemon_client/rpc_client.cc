@@ -3,7 +3,7 @@
 #include <ginnel/remedy.h>
 
 #include "io/clock.h"
-#include "runtime/local_api/client.h"
+#include "local_api/http/client.h"
 
 namespace ginnel::api {
 

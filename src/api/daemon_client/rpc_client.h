@@ -7,8 +7,8 @@
 
 #include "api/completion.h"
 #include "io/event_loop.h"
-#include "runtime/local_api/buffered_socket.h"
-#include "runtime/local_api/http_client.h"
+#include "local_api/http/buffered_socket.h"
+#include "local_api/http/http_client.h"
 
 namespace ginnel::api {
 

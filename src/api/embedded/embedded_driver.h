@@ -5,7 +5,7 @@
 
 #include "api/driver.h"
 #include "api/embedded/node_log.h"
-#include "runtime/admin/admin_api.h"
+#include "local_api/admin/admin_api.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::api {

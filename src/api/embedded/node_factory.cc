@@ -7,15 +7,15 @@
 #include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "api/node_impl.h"
+#include "config/policy_file.h"
+#include "config/values.h"
 #include "io/free_port.h"
 #include "io/host.h"
 #include "io/path.h"
 #include "io/tcp.h"
 #include "proto/wire/token.h"
-#include "runtime/config/policy_file.h"
-#include "runtime/config/values.h"
-#include "runtime/host_name.h"
-#include "runtime/setup.h"
+#include "setup/host_name.h"
+#include "setup/setup.h"
 
 namespace ginnel {
 namespace {

@@ -7,7 +7,7 @@
 #include "io/clock.h"
 #include "io/host.h"
 #include "io/linux/local_socket.h"
-#include "runtime/status/status_socket.h"
+#include "local_api/status/status_socket.h"
 
 namespace ginnel {
 namespace {

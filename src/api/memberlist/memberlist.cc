@@ -4,8 +4,8 @@
 #include "api/memberlist/memberlist_impl.h"
 #include "api/memberlist/memberlist_options.h"
 #include "base/host_port.h"
+#include "gossip/drop_error.h"
 #include "io/resolve.h"
-#include "runtime/gossip/drop_error.h"
 
 namespace ginnel::gossip {
 namespace {

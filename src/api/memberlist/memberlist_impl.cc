@@ -5,11 +5,11 @@
 #include "api/memberlist/transport_driver.h"
 #include "api/query_request.h"
 #include "base/printable.h"
+#include "gossip/drop_error.h"
+#include "gossip/member_engine.h"
 #include "io/clock.h"
 #include "io/path.h"
 #include "io/system_error.h"
-#include "runtime/gossip/drop_error.h"
-#include "runtime/gossip/member_engine.h"
 
 namespace ginnel::gossip {
 namespace {

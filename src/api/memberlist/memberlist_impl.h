@@ -8,9 +8,9 @@
 #include "api/listener.h"
 #include "api/local_metadata.h"
 #include "api/memberlist/metadata_watchers.h"
+#include "gossip/member_driver.h"
 #include "io/file.h"
 #include "proto/swim/queries.h"
-#include "runtime/gossip/member_driver.h"
 
 namespace ginnel::gossip {
 

@@ -2,9 +2,9 @@
 
 #include "api/memberlist/tuning.h"
 #include "base/host_port.h"
+#include "gossip/advertise_address.h"
 #include "io/host.h"
 #include "proto/swim/limits.h"
-#include "runtime/gossip/advertise_address.h"
 
 namespace ginnel::gossip {
 namespace {

@@ -3,8 +3,8 @@
 #pragma once
 #include <ginnel/memberlist.h>
 
+#include "gossip/datagram_transport.h"
 #include "proto/swim/agent.h"
-#include "runtime/gossip/datagram_transport.h"
 
 namespace ginnel::gossip {
 

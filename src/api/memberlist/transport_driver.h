@@ -6,7 +6,7 @@
 #include <deque>
 #include <mutex>
 
-#include "runtime/gossip/member_driver.h"
+#include "gossip/member_driver.h"
 
 namespace ginnel::gossip {
 

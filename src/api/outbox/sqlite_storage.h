@@ -5,7 +5,7 @@
 #include "api/outbox/scheduler/storage.h"
 #include "io/file.h"
 #include "io/fork_guard.h"
-#include "runtime/store/sqlite_connection.h"
+#include "store/sqlite_connection.h"
 
 namespace ginnel::outbox {
 

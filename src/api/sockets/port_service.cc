@@ -2,9 +2,9 @@
 
 #include "api/sockets/descriptor_share.h"
 #include "base/token_bucket.h"
+#include "bridge/socket_connection.h"
 #include "io/clock.h"
 #include "io/system_error.h"
-#include "runtime/bridge/socket_connection.h"
 
 namespace ginnel::api {
 namespace {

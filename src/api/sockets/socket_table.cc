@@ -10,9 +10,9 @@
 #include "base/peer_spec.h"
 #include "base/per_peer_quota.h"
 #include "base/token_bucket.h"
+#include "bridge/socket_connection.h"
 #include "io/linux/private_socket.h"
 #include "io/system_error.h"
-#include "runtime/bridge/socket_connection.h"
 
 namespace ginnel::api {
 namespace {

@@ -4,8 +4,8 @@
 #include <ginnel/stream.h>
 
 #include "api/client/stream_table.h"
+#include "bridge/splice.h"
 #include "io/event_loop.h"
-#include "runtime/bridge/splice.h"
 
 namespace ginnel::api {
 

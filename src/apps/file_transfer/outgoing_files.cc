@@ -6,8 +6,8 @@
 #include "apps/file_transfer/file_hash.h"
 #include "apps/interrupted.h"
 #include "base/printable.h"
+#include "config/values.h"
 #include "io/clock.h"
-#include "runtime/config/values.h"
 
 namespace ginnel::apps {
 namespace {

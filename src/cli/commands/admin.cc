@@ -1,9 +1,9 @@
 // revoke, completion, version, help.
 #include "cli/admin_call.h"
 #include "cli/commands/kv_move.h"
-#include "cli/completion.h"
-#include "cli/help.h"
-#include "cli/render.h"
+#include "cli/help/completion.h"
+#include "cli/help/help.h"
+#include "cli/render/render.h"
 #include "cli/version.h"
 
 namespace ginnel::cli {

@@ -7,13 +7,13 @@
 #include "cli/admin_call.h"
 #include "cli/as_owner.h"
 #include "cli/input.h"
-#include "cli/table.h"
+#include "cli/render/table.h"
 #include "crypto/base64.h"
 #include "io/as_invoker.h"
-#include "runtime/admin/calls.h"
-#include "runtime/admin/root_change.h"
-#include "runtime/keys.h"
-#include "runtime/store/signing_key_file.h"
+#include "local_api/admin/calls.h"
+#include "local_api/admin/root_change.h"
+#include "setup/keys.h"
+#include "store/signing_key_file.h"
 
 namespace ginnel::cli {
 namespace {

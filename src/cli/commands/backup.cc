@@ -4,10 +4,10 @@
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "crypto/keys.h"
-#include "daemon/etcd_backend.h"
+#include "daemon/etcd/etcd_backend.h"
 #include "io/as_invoker.h"
 #include "io/file.h"
-#include "runtime/keys.h"
+#include "setup/keys.h"
 
 namespace ginnel::cli {
 namespace {

@@ -4,11 +4,11 @@
 #include "base/join_text.h"
 #include "cli/daemon.h"
 #include "cli/paging.h"
-#include "cli/render_nodes.h"
-#include "cli/table.h"
+#include "cli/render/render_nodes.h"
+#include "cli/render/table.h"
 #include "cli/tag_args.h"
 #include "crypto/base64.h"
-#include "runtime/doc/cluster.h"
+#include "local_api/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {

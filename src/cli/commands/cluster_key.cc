@@ -3,8 +3,8 @@
 #include "cli/as_owner.h"
 #include "cli/commands/key.h"
 #include "cli/input.h"
-#include "cli/table.h"
-#include "runtime/doc/cluster.h"
+#include "cli/render/table.h"
+#include "local_api/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {

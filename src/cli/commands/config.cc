@@ -3,14 +3,14 @@
 
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
-#include "runtime/config/edit.h"
-#include "runtime/config/reload.h"
-#include "runtime/config/schema.h"
-#include "runtime/config/show.h"
-#include "runtime/config_file.h"
-#include "runtime/ephemeral_lock.h"
-#include "runtime/keys.h"
-#include "runtime/store/enrollment.h"
+#include "config/config_file.h"
+#include "config/edit.h"
+#include "config/reload.h"
+#include "config/schema.h"
+#include "config/show.h"
+#include "setup/keys.h"
+#include "store/enrollment.h"
+#include "store/ephemeral_lock.h"
 
 namespace ginnel::cli {
 namespace {

@@ -2,9 +2,9 @@
 #include <chrono>
 
 #include "cli/daemon.h"
-#include "cli/humanize.h"
-#include "cli/render.h"
-#include "runtime/local_api/percent_encoding.h"
+#include "cli/render/humanize.h"
+#include "cli/render/render.h"
+#include "local_api/http/percent_encoding.h"
 
 namespace ginnel::cli {
 namespace {

@@ -5,11 +5,11 @@
 #include "base/hub_errors.h"
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
-#include "cli/help.h"
-#include "cli/render_host.h"
-#include "daemon/diagnostics/doctor.h"
-#include "daemon/diagnostics/netcheck.h"
-#include "daemon/diagnostics/tcp_survey.h"
+#include "cli/diagnostics/doctor.h"
+#include "cli/diagnostics/netcheck.h"
+#include "cli/diagnostics/tcp_survey.h"
+#include "cli/help/help.h"
+#include "cli/render/render_host.h"
 #include "runtime/engine/forwarded_port.h"
 
 namespace ginnel::cli {

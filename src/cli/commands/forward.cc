@@ -14,11 +14,11 @@
 #include "cli/daemon.h"
 #include "cli/other_networks.h"
 #include "cli/standard_streams.h"
+#include "config/config_file.h"
 #include "io/clock.h"
 #include "io/linux/descriptor_limit.h"
 #include "io/resolve.h"
-#include "runtime/config_file.h"
-#include "runtime/local_api/percent_encoding.h"
+#include "local_api/http/percent_encoding.h"
 
 namespace ginnel::cli {
 namespace {

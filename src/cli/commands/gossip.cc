@@ -7,10 +7,10 @@
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/tag_args.h"
+#include "config/load.h"
 #include "daemon/gossip_agent/member.h"
 #include "io/host.h"
 #include "proto/swim/limits.h"
-#include "runtime/config/load.h"
 
 namespace ginnel::cli {
 namespace {

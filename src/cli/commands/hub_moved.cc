@@ -2,9 +2,9 @@
 #include "base/host_port.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
+#include "config/config.h"
 #include "io/resolve.h"
-#include "runtime/config/config.h"
-#include "runtime/doc/calls.h"
+#include "local_api/doc/calls.h"
 
 namespace ginnel::cli {
 namespace {

@@ -3,9 +3,9 @@
 
 #include "base/rfc3339.h"
 #include "cli/daemon.h"
-#include "cli/table.h"
-#include "runtime/doc/admin.h"
-#include "runtime/keys.h"
+#include "cli/render/table.h"
+#include "local_api/doc/admin.h"
+#include "setup/keys.h"
 
 namespace ginnel::cli {
 namespace {

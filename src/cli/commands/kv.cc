@@ -4,7 +4,7 @@
 #include "cli/commands/kv_move.h"
 #include "cli/document.h"
 #include "cli/input.h"
-#include "cli/table.h"
+#include "cli/render/table.h"
 
 namespace ginnel::cli {
 namespace {

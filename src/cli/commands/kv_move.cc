@@ -2,7 +2,7 @@
 
 #include "cli/admin_call.h"
 #include "io/file.h"
-#include "runtime/keys.h"
+#include "setup/keys.h"
 
 namespace ginnel::cli {
 namespace {

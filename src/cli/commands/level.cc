@@ -1,5 +1,5 @@
 // level.
-#include "runtime/doc/level.h"
+#include "local_api/doc/level.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
 

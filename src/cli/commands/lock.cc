@@ -3,8 +3,8 @@
 
 #include "cli/daemon.h"
 #include "cli/lock_guard.h"
-#include "cli/table.h"
-#include "runtime/doc/election.h"
+#include "cli/render/table.h"
+#include "local_api/doc/election.h"
 
 namespace ginnel::cli {
 namespace {

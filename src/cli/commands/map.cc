@@ -4,9 +4,9 @@
 #include <set>
 
 #include "cli/daemon.h"
-#include "cli/humanize.h"
-#include "cli/render.h"
-#include "cli/table.h"
+#include "cli/render/humanize.h"
+#include "cli/render/render.h"
+#include "cli/render/table.h"
 
 namespace ginnel::cli {
 namespace {

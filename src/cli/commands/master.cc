@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "cli/admin_call.h"
-#include "cli/table.h"
+#include "cli/render/table.h"
 #include "io/linux/child_process.h"
-#include "runtime/doc/election.h"
+#include "local_api/doc/election.h"
 
 namespace ginnel::cli {
 namespace {

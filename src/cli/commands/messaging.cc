@@ -10,9 +10,9 @@
 #include "cli/known_peers.h"
 #include "cli/message_writer.h"
 #include "cli/run.h"
-#include "daemon/wait_reason.h"
+#include "daemon/api/wait_reason.h"
 #include "io/clock.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/document.h"
-#include "cli/table.h"
+#include "cli/render/table.h"
+#include "local_api/doc/cluster.h"
 #include "proto/swim/metadata/version.h"
-#include "runtime/doc/cluster.h"
 
 namespace ginnel::cli {
 namespace {

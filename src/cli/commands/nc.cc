@@ -9,7 +9,7 @@
 #include "base/reader.h"
 #include "cli/daemon.h"
 #include "io/system_error.h"
-#include "runtime/local_api/client.h"
+#include "local_api/http/client.h"
 
 namespace ginnel::cli {
 namespace {

@@ -1,6 +1,6 @@
 // The `nodes set` command.
 #include "cli/admin_call.h"
-#include "cli/render_nodes.h"
+#include "cli/render/render_nodes.h"
 #include "cli/tag_args.h"
 
 namespace ginnel::cli {

@@ -3,9 +3,9 @@
 
 #include "cli/admin_call.h"
 #include "cli/paging.h"
-#include "cli/render_nodes.h"
+#include "cli/render/render_nodes.h"
 #include "cli/tag_args.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::cli {
 namespace {

@@ -4,10 +4,10 @@
 #include "base/join_text.h"
 #include "cli/admin_call.h"
 #include "cli/input.h"
-#include "cli/render.h"
-#include "runtime/config/policy_file.h"
-#include "runtime/config/toml_file.h"
-#include "runtime/doc/policy.h"
+#include "cli/render/render.h"
+#include "config/policy_file.h"
+#include "config/toml_file.h"
+#include "local_api/doc/policy.h"
 
 namespace ginnel::cli {
 namespace {

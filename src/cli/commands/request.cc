@@ -15,7 +15,7 @@
 #include "crypto/base64.h"
 #include "io/clock.h"
 #include "io/linux/signals.h"
-#include "runtime/doc/events.h"
+#include "local_api/doc/events.h"
 
 namespace ginnel::cli {
 namespace {

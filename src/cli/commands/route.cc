@@ -1,6 +1,6 @@
 // route ls, route add, route accept, route rm.
 #include "cli/daemon.h"
-#include "cli/table.h"
+#include "cli/render/table.h"
 
 namespace ginnel::cli {
 namespace {

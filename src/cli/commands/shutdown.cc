@@ -7,19 +7,19 @@
 
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
+#include "cli/diagnostics/leftovers.h"
 #include "cli/run.h"
 #include "cli/service.h"
-#include "daemon/diagnostics/leftovers.h"
 #include "daemon/host_network/host_journal.h"
-#include "daemon/kill_switch.h"
+#include "daemon/routing/kill_switch.h"
 #include "daemon/tun/persistent_device.h"
 #include "io/clock.h"
 #include "io/file.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/ephemeral_lock.h"
-#include "runtime/keys.h"
-#include "runtime/setup.h"
-#include "runtime/store/enrollment.h"
+#include "local_api/doc/command_hints.h"
+#include "setup/keys.h"
+#include "setup/setup.h"
+#include "store/enrollment.h"
+#include "store/ephemeral_lock.h"
 
 namespace ginnel::cli {
 namespace {

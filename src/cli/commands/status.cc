@@ -5,7 +5,7 @@
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
 #include "cli/paging.h"
-#include "cli/render.h"
+#include "cli/render/render.h"
 #include "daemon/cluster/documents.h"
 
 namespace ginnel::cli {

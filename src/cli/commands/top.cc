@@ -3,7 +3,7 @@
 #include "cli/daemon.h"
 #include "cli/top/screen.h"
 #include "io/clock.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::cli {
 namespace {

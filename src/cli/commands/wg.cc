@@ -5,12 +5,12 @@
 #include "base/join_text.h"
 #include "base/printable.h"
 #include "cli/admin_call.h"
-#include "cli/qr_code.h"
+#include "cli/render/qr_code.h"
 #include "cli/tag_args.h"
 #include "crypto/base64.h"
 #include "crypto/dh.h"
 #include "io/entropy.h"
-#include "runtime/doc/wg_client.h"
+#include "local_api/doc/wg_client.h"
 
 namespace ginnel::cli {
 namespace {

@@ -6,9 +6,9 @@
 #include <numeric>
 #include <sstream>
 
-#include "cli/humanize.h"
-#include "cli/table.h"
-#include "runtime/status/rate_history.h"
+#include "cli/render/humanize.h"
+#include "cli/render/table.h"
+#include "local_api/status/rate_history.h"
 
 namespace ginnel::cli {
 namespace {

@@ -4,7 +4,7 @@
 #include <limits>
 #include <map>
 
-#include "cli/render.h"
+#include "cli/render/render.h"
 
 namespace ginnel::cli {
 

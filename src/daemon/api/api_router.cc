@@ -4,19 +4,19 @@
 
 #include "base/peer_spec.h"
 #include "daemon/api/node_selection.h"
+#include "daemon/api/node_web_ui.h"
 #include "daemon/api/traffic_report.h"
+#include "daemon/api/wait_reason.h"
 #include "daemon/daemon.h"
-#include "daemon/gateway/gateway.h"
-#include "daemon/node_web_ui.h"
-#include "daemon/wait_reason.h"
+#include "daemon/tcp_switch/gateway.h"
 #include "io/clock.h"
 #include "io/entropy.h"
-#include "runtime/admin/calls.h"
-#include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
-#include "runtime/status/health.h"
-#include "runtime/status/peers.h"
-#include "runtime/status/responses.h"
+#include "local_api/admin/calls.h"
+#include "local_api/doc/json_util.h"
+#include "local_api/http/error_document.h"
+#include "local_api/status/health.h"
+#include "local_api/status/peers.h"
+#include "local_api/status/responses.h"
 
 namespace ginnel::daemon {
 namespace {

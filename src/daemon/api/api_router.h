@@ -3,22 +3,22 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
+#include "daemon/api/api_access.h"
 #include "daemon/api/attach_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
+#include "daemon/api/node_cluster.h"
 #include "daemon/api/ping_api.h"
 #include "daemon/api/policy_api.h"
 #include "daemon/api/route_api.h"
 #include "daemon/api/wait_api.h"
 #include "daemon/api/wg_client_api.h"
-#include "daemon/api_access.h"
-#include "daemon/node_cluster.h"
-#include "daemon/undelivered_log.h"
+#include "daemon/monitoring/undelivered_log.h"
+#include "local_api/doc/calls.h"
+#include "local_api/doc/events.h"
+#include "local_api/server/line_ring.h"
+#include "local_api/server/routing.h"
 #include "node/node.h"
-#include "runtime/api_server/line_ring.h"
-#include "runtime/api_server/routing.h"
-#include "runtime/doc/calls.h"
-#include "runtime/doc/events.h"
 
 namespace ginnel::daemon {
 

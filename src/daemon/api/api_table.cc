@@ -1,8 +1,8 @@
 // Every endpoint of the daemon's local API, with the role that it requires.
 #include "daemon/api/api_router.h"
 #include "daemon/daemon.h"
-#include "runtime/admin/calls.h"
-#include "runtime/local_api/percent_encoding.h"
+#include "local_api/admin/calls.h"
+#include "local_api/http/percent_encoding.h"
 
 namespace ginnel::daemon {
 namespace {

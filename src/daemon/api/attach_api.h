@@ -6,8 +6,8 @@
 
 #include "api/broker/broker.h"
 #include "io/event_loop.h"
-#include "runtime/api_server/routing.h"
-#include "runtime/local_api/buffered_socket.h"
+#include "local_api/http/buffered_socket.h"
+#include "local_api/server/routing.h"
 
 namespace ginnel::daemon {
 

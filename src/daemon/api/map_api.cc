@@ -4,7 +4,7 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/status/peers.h"
+#include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

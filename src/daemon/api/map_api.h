@@ -4,9 +4,9 @@
 #include <vector>
 
 #include "io/event_loop.h"
+#include "local_api/doc/paths.h"
+#include "local_api/server/message.h"
 #include "node/node.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 

@@ -6,10 +6,10 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
+#include "local_api/http/error_document.h"
+#include "local_api/status/election_status.h"
+#include "local_api/status/peers.h"
 #include "proto/raft/voters.h"
-#include "runtime/local_api/error_document.h"
-#include "runtime/status/election_status.h"
-#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -4,10 +4,10 @@
 #include <map>
 
 #include "io/event_loop.h"
+#include "local_api/doc/admin.h"
+#include "local_api/doc/election.h"
+#include "local_api/server/message.h"
 #include "node/node.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/admin.h"
-#include "runtime/doc/election.h"
 
 namespace ginnel::daemon {
 

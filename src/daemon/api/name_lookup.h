@@ -3,8 +3,8 @@
 #pragma once
 #include <list>
 
-#include "daemon/overlay_dns.h"
-#include "runtime/doc/policy.h"
+#include "daemon/overlay_dns/overlay_dns.h"
+#include "local_api/doc/policy.h"
 
 namespace ginnel::daemon {
 

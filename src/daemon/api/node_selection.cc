@@ -3,7 +3,7 @@
 #include <fnmatch.h>
 
 #include "daemon/api/problem_groups.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::daemon {
 namespace {

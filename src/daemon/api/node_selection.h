@@ -1,6 +1,6 @@
 // The query of `GET /v1/nodes`. See docs/reference/local-api.md.
 #pragma once
-#include "runtime/doc/admin.h"
+#include "local_api/doc/admin.h"
 
 namespace ginnel::daemon {
 

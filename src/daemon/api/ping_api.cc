@@ -2,8 +2,8 @@
 
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/status/documents.h"
-#include "runtime/status/peers.h"
+#include "local_api/status/documents.h"
+#include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -3,9 +3,9 @@
 #include <map>
 
 #include "io/event_loop.h"
+#include "local_api/doc/paths.h"
+#include "local_api/server/message.h"
 #include "node/core/events.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 

@@ -2,14 +2,14 @@
 
 #include "base/peer_spec.h"
 #include "base/rfc3339.h"
+#include "config/policy_file.h"
+#include "config/rules.h"
 #include "daemon/api/traffic_report.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
-#include "runtime/admin/calls.h"
-#include "runtime/config/policy_file.h"
-#include "runtime/config/rules.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/local_api/json_util.h"
+#include "local_api/admin/calls.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/doc/json_util.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -3,11 +3,11 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/api/name_lookup.h"
+#include "local_api/admin/admin_api.h"
+#include "local_api/doc/paths.h"
+#include "local_api/doc/policy.h"
+#include "local_api/server/message.h"
 #include "node/node.h"
-#include "runtime/admin/admin_api.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/paths.h"
-#include "runtime/doc/policy.h"
 
 namespace ginnel::daemon {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "runtime/status/subjects.h"
+#include "local_api/status/subjects.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -1,6 +1,6 @@
 // Summarizes the problems of many nodes, so that each cause appears once.
 #pragma once
-#include "runtime/doc/admin.h"
+#include "local_api/doc/admin.h"
 
 namespace ginnel::daemon {
 

@@ -1,10 +1,10 @@
 #include "daemon/api/route_api.h"
 
 #include "base/join_text.h"
+#include "config/edit.h"
 #include "daemon/daemon.h"
-#include "runtime/config/edit.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/status/peers.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -5,9 +5,9 @@
 
 #include <deque>
 
-#include "runtime/api_server/message.h"
-#include "runtime/config/config.h"
-#include "runtime/doc/paths.h"
+#include "config/config.h"
+#include "local_api/doc/paths.h"
+#include "local_api/server/message.h"
 
 namespace ginnel::daemon {
 

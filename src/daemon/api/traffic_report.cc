@@ -1,10 +1,10 @@
 #include "daemon/api/traffic_report.h"
 
 #include "base/internet.h"
-#include "daemon/network_planner.h"
+#include "daemon/routing/network_planner.h"
 #include "io/clock.h"
-#include "runtime/admin/calls.h"
-#include "runtime/status/peers.h"
+#include "local_api/admin/calls.h"
+#include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

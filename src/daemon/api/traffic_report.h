@@ -1,8 +1,8 @@
 // The parts of `policy test` and `why` that describe names, routes and rules.
 #pragma once
 #include "daemon/api/name_lookup.h"
+#include "local_api/doc/paths.h"
 #include "node/reachability.h"
-#include "runtime/doc/paths.h"
 
 namespace ginnel::daemon {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "daemon/api/wait_reason.h"
 #include "daemon/daemon.h"
-#include "daemon/wait_reason.h"
 #include "io/clock.h"
-#include "runtime/status/documents.h"
-#include "runtime/status/peers.h"
+#include "local_api/status/documents.h"
+#include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

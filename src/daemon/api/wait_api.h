@@ -4,9 +4,9 @@
 #include <list>
 
 #include "io/event_loop.h"
+#include "local_api/doc/calls.h"
+#include "local_api/server/message.h"
 #include "node/core/snapshot.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/calls.h"
 
 namespace ginnel::daemon {
 

@@ -1,8 +1,8 @@
 // Turns the options of `ginnel wg export` into a client's settings, and these into its resolvers.
 // Sans-I/O. All errors are kUsage.
 #pragma once
+#include "local_api/doc/wg_client.h"
 #include "proto/records/bodies.h"
-#include "runtime/doc/wg_client.h"
 
 namespace ginnel::daemon {
 

@@ -1,17 +1,17 @@
 #include "daemon/api/wg_client_api.h"
 
 #include "base/printable.h"
+#include "config/route_keys.h"
+#include "config/values.h"
 #include "daemon/api/wg_choices.h"
 #include "daemon/daemon.h"
 #include "io/clock.h"
+#include "local_api/admin/calls.h"
+#include "local_api/doc/command_hints.h"
+#include "local_api/doc/json_util.h"
+#include "local_api/http/error_document.h"
+#include "local_api/status/peers.h"
 #include "node/reachability.h"
-#include "runtime/admin/calls.h"
-#include "runtime/config/route_keys.h"
-#include "runtime/config/values.h"
-#include "runtime/doc/command_hints.h"
-#include "runtime/local_api/error_document.h"
-#include "runtime/local_api/json_util.h"
-#include "runtime/status/peers.h"
 
 namespace ginnel::daemon {
 namespace {

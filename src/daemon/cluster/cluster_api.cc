@@ -6,8 +6,8 @@
 #include "daemon/cluster/documents.h"
 #include "daemon/cluster/member_names.h"
 #include "io/clock.h"
+#include "local_api/http/error_document.h"
 #include "proto/swim/queries.h"
-#include "runtime/local_api/error_document.h"
 
 namespace ginnel::gossip {
 namespace {

@@ -6,9 +6,9 @@
 #include "daemon/cluster/event_log.h"
 #include "daemon/cluster/metadata_api.h"
 #include "io/event_loop.h"
+#include "local_api/http/page.h"
+#include "local_api/server/message.h"
 #include "proto/swim/agent.h"
-#include "runtime/api_server/message.h"
-#include "runtime/local_api/page.h"
 
 namespace ginnel::gossip {
 

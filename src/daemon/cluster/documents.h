@@ -2,9 +2,9 @@
 #pragma once
 #include <string>
 
+#include "local_api/doc/cluster.h"
+#include "local_api/doc/events.h"
 #include "proto/swim/agent.h"
-#include "runtime/doc/cluster.h"
-#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 

@@ -3,8 +3,8 @@
 #include <optional>
 
 #include "daemon/cluster/line_writer.h"
-#include "runtime/api_server/line_ring.h"
-#include "runtime/doc/events.h"
+#include "local_api/doc/events.h"
+#include "local_api/server/line_ring.h"
 
 namespace ginnel::gossip {
 

@@ -3,10 +3,10 @@
 #include "base/rfc3339.h"
 #include "daemon/cluster/documents.h"
 #include "daemon/cluster/member_names.h"
+#include "gossip/drop_error.h"
 #include "io/clock.h"
+#include "local_api/http/error_document.h"
 #include "proto/swim/metadata/write_error.h"
-#include "runtime/gossip/drop_error.h"
-#include "runtime/local_api/error_document.h"
 
 namespace ginnel::gossip {
 namespace {

@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "io/event_loop.h"
+#include "local_api/doc/cluster.h"
+#include "local_api/server/routing.h"
 #include "proto/swim/agent.h"
 #include "proto/swim/metadata/watch.h"
-#include "runtime/api_server/routing.h"
-#include "runtime/doc/cluster.h"
 
 namespace ginnel::gossip {
 

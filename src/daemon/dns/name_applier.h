@@ -2,8 +2,8 @@
 // Reconciler's thread. Destruction reverts its settings.
 #pragma once
 #include "daemon/dns/hosts_file.h"
-#include "daemon/dns/resolved.h"
 #include "daemon/host_network/repair_log.h"
+#include "daemon/systemd/resolved.h"
 #include "io/event_loop.h"
 #include "io/linux/file_watch.h"
 

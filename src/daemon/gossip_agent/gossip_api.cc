@@ -4,9 +4,9 @@
 #include "daemon/cluster/documents.h"
 #include "daemon/gossip_agent/member.h"
 #include "daemon/gossip_agent/metrics.h"
+#include "gossip/drop_error.h"
 #include "io/clock.h"
-#include "runtime/gossip/drop_error.h"
-#include "runtime/local_api/error_document.h"
+#include "local_api/http/error_document.h"
 
 namespace ginnel::gossip {
 namespace {

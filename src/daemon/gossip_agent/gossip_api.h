@@ -7,10 +7,10 @@
 
 #include "daemon/cluster/cluster_api.h"
 #include "io/event_loop.h"
+#include "local_api/doc/calls.h"
+#include "local_api/doc/events.h"
+#include "local_api/server/message.h"
 #include "proto/swim/agent.h"
-#include "runtime/api_server/message.h"
-#include "runtime/doc/calls.h"
-#include "runtime/doc/events.h"
 
 namespace ginnel::gossip {
 

@@ -9,11 +9,11 @@
 #include "daemon/cluster/documents.h"
 #include "daemon/gossip_agent/gossip_api.h"
 #include "daemon/log/log.h"
+#include "gossip/advertise_address.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/system_error.h"
 #include "proto/swim/key_mismatch.h"
-#include "runtime/gossip/advertise_address.h"
 
 namespace ginnel::gossip {
 namespace {

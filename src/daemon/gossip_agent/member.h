@@ -5,13 +5,13 @@
 #pragma once
 #include <filesystem>
 
+#include "config/config.h"
 #include "daemon/cluster/cluster_api.h"
 #include "daemon/gossip_agent/key_file.h"
+#include "gossip/member_engine.h"
 #include "io/file.h"
 #include "io/linux/signals.h"
-#include "runtime/api_server/server.h"
-#include "runtime/config/config.h"
-#include "runtime/gossip/member_engine.h"
+#include "local_api/server/server.h"
 
 namespace ginnel::gossip {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "daemon/cluster/documents.h"
-#include "runtime/api_server/metrics_text.h"
+#include "local_api/server/metrics_text.h"
 
 namespace ginnel::gossip {
 

@@ -2,7 +2,7 @@
 #pragma once
 #include <string>
 
-#include "runtime/gossip/member_engine.h"
+#include "gossip/member_engine.h"
 
 namespace ginnel::gossip {
 

@@ -15,7 +15,7 @@
 #include "base/rfc3339.h"
 #include "daemon/log/queued_sink.h"
 #include "daemon/systemd/systemd.h"
-#include "runtime/doc/events.h"
+#include "local_api/doc/events.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "runtime/api_server/line_ring.h"
-#include "runtime/config/config.h"
+#include "config/config.h"
+#include "local_api/server/line_ring.h"
 
 namespace ginnel::daemon {
 

@@ -1,6 +1,6 @@
 // Used when GINNEL_WITH_SYSTEMD is off: the daemon logs to stderr and publishes names in
 // /etc/hosts.
-#include "daemon/dns/resolved.h"
+#include "daemon/systemd/resolved.h"
 #include "daemon/systemd/systemd.h"
 
 namespace ginnel {

@@ -3,7 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "daemon/host_network/host_journal.h"
-#include "runtime/doc/command_hints.h"
+#include "local_api/doc/command_hints.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/api_server/message.h"
+#include "local_api/server/message.h"
 
 namespace ginnel::web_ui {
 

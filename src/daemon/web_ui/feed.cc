@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "daemon/web_ui/tap.h"
-#include "runtime/local_api/json_util.h"
-#include "runtime/local_api/page.h"
+#include "local_api/doc/json_util.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::web_ui {
 namespace {

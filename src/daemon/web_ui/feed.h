@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/instant.h"
-#include "runtime/api_server/message.h"
+#include "local_api/server/message.h"
 
 namespace ginnel::web_ui {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::web_ui {
 namespace {

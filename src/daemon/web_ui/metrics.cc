@@ -1,7 +1,7 @@
 #include "daemon/web_ui/metrics.h"
 
-#include "runtime/api_server/metrics_text.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
+#include "local_api/server/metrics_text.h"
 
 namespace ginnel::web_ui {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/instant.h"
-#include "runtime/doc/cluster.h"
-#include "runtime/doc/status.h"
+#include "local_api/doc/cluster.h"
+#include "local_api/doc/status.h"
 
 namespace ginnel::web_ui {
 

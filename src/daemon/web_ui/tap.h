@@ -2,7 +2,7 @@
 //
 //   fetch({"GET", "/v1/status"}, tap([](std::string document) { … }));
 #pragma once
-#include "runtime/api_server/message.h"
+#include "local_api/server/message.h"
 
 namespace ginnel::web_ui {
 

@@ -6,7 +6,7 @@
 #include "base/rfc3339.h"
 #include "daemon/web_ui/files.h"
 #include "io/clock.h"
-#include "runtime/local_api/page.h"
+#include "local_api/http/page.h"
 
 namespace ginnel::web_ui {
 namespace {

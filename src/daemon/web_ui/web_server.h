@@ -9,7 +9,7 @@
 #include "daemon/web_ui/access_policy.h"
 #include "daemon/web_ui/feed.h"
 #include "io/event_loop.h"
-#include "runtime/api_server/server.h"
+#include "local_api/server/server.h"
 
 namespace ginnel::web_ui {
 

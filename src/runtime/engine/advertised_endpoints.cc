@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "runtime/config/values.h"
+#include "config/values.h"
 
 namespace ginnel::runtime {
 

@@ -2,7 +2,7 @@
 // it is behind a NAT. Many home routers do not forward packets from the LAN to their own public
 // address (hairpinning, RFC 4787 section 6). Performs no I/O.
 #pragma once
-#include "runtime/config/config.h"
+#include "config/config.h"
 #include "runtime/engine/host_network.h"
 
 namespace ginnel::runtime {

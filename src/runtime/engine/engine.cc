@@ -5,6 +5,8 @@
 #include "base/drain.h"
 #include "base/reader.h"
 #include "base/writer.h"
+#include "config/ports.h"
+#include "config/values.h"
 #include "crypto/dh.h"
 #include "io/blocking.h"
 #include "io/clock.h"
@@ -15,11 +17,9 @@
 #include "node/core/identity/epoch.h"
 #include "node/messaging/stream_quota.h"
 #include "proto/recovery/tunables.h"
-#include "runtime/config/ports.h"
-#include "runtime/config/values.h"
 #include "runtime/engine/state_loader.h"
 #include "runtime/kv/driver.h"
-#include "runtime/store/enrollment.h"
+#include "store/enrollment.h"
 
 namespace ginnel::runtime {
 namespace {

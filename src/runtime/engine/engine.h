@@ -12,25 +12,25 @@
 #include <functional>
 #include <memory>
 
+#include "config/reload.h"
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
 #include "node/node.h"
-#include "runtime/config/reload.h"
 #include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/beacon_socket.h"
 #include "runtime/engine/disk_worker.h"
 #include "runtime/engine/forwarded_port.h"
 #include "runtime/engine/forwarder.h"
 #include "runtime/engine/hub_resolver.h"
+#include "runtime/engine/hub_sources.h"
 #include "runtime/engine/network_watch.h"
 #include "runtime/engine/search_sockets.h"
+#include "runtime/engine/socket_sink.h"
+#include "runtime/engine/startup_state.h"
 #include "runtime/engine/state_writer.h"
 #include "runtime/engine/uplinks.h"
-#include "runtime/hub_sources.h"
-#include "runtime/outbox.h"
-#include "runtime/startup_state.h"
-#include "runtime/store/metadata_file.h"
 #include "runtime/tcp_transport/tcp_transport.h"
+#include "store/metadata_file.h"
 
 namespace ginnel::kv {
 class Driver;

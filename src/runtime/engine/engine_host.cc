@@ -1,11 +1,11 @@
 // Engine: host integration (interfaces, clocks and DNS).
 #include <algorithm>
 
+#include "config/values.h"
 #include "io/clock.h"
 #include "io/underlay.h"
-#include "runtime/config/values.h"
 #include "runtime/engine/engine.h"
-#include "runtime/store/enrollment.h"
+#include "store/enrollment.h"
 
 namespace ginnel::runtime {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <ginnel/remedy.h>
 
+#include "config/values.h"
 #include "io/clock.h"
-#include "runtime/config/values.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/reader.h"
+#include "config/values.h"
 #include "io/clock.h"
-#include "runtime/config/values.h"
 #include "runtime/portmap/lan.h"
 #include "runtime/portmap/router_link.h"
 

@@ -3,11 +3,11 @@
 //
 // Runs on the loop thread. The loop, node and configuration must outlive it.
 #pragma once
+#include "config/config.h"
 #include "crypto/hash.h"
 #include "io/egress.h"
 #include "node/node.h"
 #include "proto/portmap/lease.h"
-#include "runtime/config/config.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/engine/hub_resolver.h"
 #include "runtime/portmap/report.h"

@@ -3,7 +3,7 @@
 #include <ginnel/id.h>
 
 #include "node/core/persistent_state.h"
-#include "runtime/store/database.h"
+#include "store/database.h"
 
 namespace ginnel::runtime {
 

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "node/core/events.h"
-#include "runtime/store/database.h"
+#include "store/database.h"
 
 namespace ginnel::runtime {
 

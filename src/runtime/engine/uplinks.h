@@ -1,8 +1,8 @@
 // Finds the host's uplinks, and the rules that steer packets through each of them.
 #pragma once
+#include "config/config.h"
 #include "io/egress.h"
 #include "proto/path/uplink.h"
-#include "runtime/config/config.h"
 #include "runtime/engine/host_network.h"
 
 namespace ginnel::runtime {

@@ -6,7 +6,7 @@
 #include <filesystem>
 
 #include "proto/kv/storage.h"
-#include "runtime/store/sqlite_connection.h"
+#include "store/sqlite_connection.h"
 
 namespace ginnel::kv {
 

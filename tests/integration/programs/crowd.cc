@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "daemon/api/map_api.h"
-#include "runtime/status/documents.h"
+#include "local_api/status/documents.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

@@ -4,8 +4,8 @@
 
 #include "daemon/api/node_selection.h"
 #include "daemon/web_ui/web_server.h"
-#include "runtime/doc/paths.h"
-#include "runtime/status/documents.h"
+#include "local_api/doc/paths.h"
+#include "local_api/status/documents.h"
 
 namespace ginnel {
 namespace {

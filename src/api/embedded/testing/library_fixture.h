@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "io/testing/temporary_directory.h"
-#include "runtime/setup.h"
+#include "setup/setup.h"
 
 namespace ginnel {
 

@@ -25,8 +25,8 @@
 #include "outsider.h"
 #include "proc_stats.h"
 #include "proto/records/codec.h"
-#include "runtime/outbox.h"
-#include "runtime/redeem.h"
+#include "runtime/engine/socket_sink.h"
+#include "setup/redeem.h"
 
 namespace ginnel::hostile {
 namespace {

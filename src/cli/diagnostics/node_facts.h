@@ -1,0 +1,56 @@
+// A node's configuration, identity and hubs, read from disk without contacting the daemon.
+// Collecting them may block on DNS.
+#pragma once
+#include <ginnel/error.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "config/config_file.h"
+#include "runtime/tcp_transport/dial_planner.h"
+#include "setup/keys.h"
+#include "store/enrollment.h"
+#include "store/state_paths.h"
+
+namespace ginnel::diagnostics {
+
+// Another hub and its resolved addresses.
+struct KnownHub {
+  std::string name;  // from its certificate, or the configured address
+  std::vector<std::string> texts;
+  std::vector<Endpoint> endpoints;  // empty if resolution failed
+};
+
+struct InsecureFile {
+  std::filesystem::path path;
+  unsigned mode = 0;
+  unsigned expected_mode = 0;
+};
+
+struct NodeFacts {
+  std::vector<Endpoint> public_endpoints;  // the first entry of hub.public, resolved
+  config::Config config;                   // defaults if the file is invalid or missing
+  std::optional<Error> config_error;       // unset if valid or missing
+  std::optional<Error> identity_error;     // unset if readable or missing
+  bool joined = false;
+  bool hub = false;
+  runtime::HeldKeys keys;
+  bool kill_switch_blocks = false;
+  std::optional<Error> foreign_kill_switch;
+  std::optional<Prefix> cidr;               // overlay range; unset before joining
+  std::vector<std::string> addresses;       // overlay addresses
+  std::optional<std::uint16_t> saved_port;  // the port a peer last used
+  std::vector<KnownHub> hubs;
+  tcp_transport::DialPlanner tcp;            // for dialing the hubs
+  std::vector<InsecureFile> insecure_files;  // accessible to other users
+};
+
+NodeFacts read_node_facts(const store::StatePaths& paths,
+                          const runtime::GetEnvironment& get_environment);
+
+// Removes group and other permissions. Errors: kPermission, kFile.
+Result<void, Error> restrict_permissions(const InsecureFile& file);
+
+}  // namespace ginnel::diagnostics

@@ -1,0 +1,68 @@
+#include "daemon/ports/port_manager.h"
+
+#include <spdlog/spdlog.h>
+
+#include "daemon/ports/port_forwarding.h"
+#include "local_api/doc/command_hints.h"
+
+namespace ginnel::daemon {
+
+PortManager::PortManager(gateway::Gateway& gateway, std::filesystem::path socket)
+    : gateway_(gateway), socket_(std::move(socket)) {}
+
+PortManager::~PortManager() = default;
+
+void PortManager::update(const config::Config& config, const std::vector<Address>& addresses) {
+  problems_.clear();
+  release_unused_ports(config);
+  gateway::Gateway::Settings settings{.addresses = addresses, .served = config.ports.serve};
+  if (config.proxy.listen) settings.proxy = listen("proxy.listen", *config.proxy.listen);
+  gateway_.configure(std::move(settings));
+  update_forwarding(config.ports);
+}
+
+// The serving threads drop their listeners later, but a new entry may need the same port now.
+void PortManager::release_unused_ports(const config::Config& config) {
+  std::erase_if(listeners_, [&](const auto& entry) {
+    const auto& [local, listener] = entry;
+    const bool is_used =
+        config.proxy.listen == local ||
+        std::ranges::count(config.ports.forward, local, &config::PortForward::local) > 0;
+    if (!is_used) listener->shutdown();
+    return !is_used;
+  });
+}
+
+void PortManager::update_forwarding(const config::Config::Ports& ports) {
+  if (!forwarding_) {
+    if (ports.serve.empty() && ports.forward.empty()) return;
+    auto loop = io::EventLoop::make();
+    if (!loop) return report("[ports]", loop.error());
+    forwarding_ = std::make_unique<PortForwarding>(*std::move(loop), socket_);
+  }
+  PortForwarding::Settings settings{.served = ports.serve};
+  for (const config::PortForward& forward : ports.forward) {
+    if (auto listener = listen("ports.forward", forward.local))
+      settings.forwards[forward] = std::move(listener);
+  }
+  forwarding_->configure(std::move(settings));
+}
+
+std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,
+                                                     const Endpoint& local) {
+  if (listeners_.contains(local)) return listeners_.at(local);
+  auto opened = io::TcpListener::open(local);
+  if (!opened) {
+    report(key, opened.error());
+    return nullptr;
+  }
+  return listeners_[local] = *std::move(opened);
+}
+
+void PortManager::report(const std::string& key, const Error& error) {
+  problems_.push_back({error.code, key + ": " + error.text,
+                       doc::command_hint(error) + "; then run `ginnel config reload`"});
+  spdlog::error("{} [{}]", problems_.back().text, code_name(error.code));
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,73 @@
+#include "daemon/routing/network_applier.h"
+
+#include "base/internet.h"
+#include "daemon/host_network/time_servers.h"
+#include "daemon/tun/tun_repair.h"
+#include "io/linux/port_owner.h"
+
+namespace ginnel::daemon {
+
+NetworkApplier::NetworkApplier(const std::filesystem::path& state_directory, TunLink& tun,
+                               KillSwitch& kill_switch)
+    : tun_(tun),
+      kill_switch_(kill_switch),
+      host_(state_directory, tun.device().name(), tun.is_persistent()),
+      monitor_(tun.device()) {}
+
+NetworkApplier::Report NetworkApplier::apply(Desired desired) {
+  Report out;
+  Firewall& firewall = desired.firewall;
+  const runtime::HostNetwork& network = desired.network;
+  if (firewall.recovery.needs_time) firewall.recovery.names.merge(read_time_servers());
+  // Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
+  for (const Address& address : desired.guest_dns_addresses) {
+    if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
+      out.foreign_resolvers.insert(address);
+    } else {
+      firewall.guest_resolvers.insert(Prefix::host(address));
+    }
+  }
+
+  const auto readdressed = change_addresses(desired);
+  out.outcome = configure(desired);
+  if (tun_.is_active()) {
+    out.device = repair_device(tun_, network);
+    const bool can_forward = !out.outcome.firewall && !out.outcome.forwarding;
+    if (can_forward || firewall.advertised.empty())
+      monitor_.check(firewall, {network.interfaces, network.addresses, network.routes},
+                     host_.main_table());
+  }
+  if (!readdressed) out.device = {"the node has a new address", readdressed.error()};
+
+  out.addresses = tun_.addresses();
+  out.loosened_interfaces = host_.loosened_interfaces();
+  out.filter_tables = host_.filter_tables();
+  out.blocked = monitor_.blocked();
+  out.lan_problems = monitor_.lan_problems();
+  return out;
+}
+
+// Linux accepts packets for an address on any interface, so the firewall must protect a new address
+// before it exists.
+Result<void, Error> NetworkApplier::change_addresses(Desired desired) {
+  if (desired.addresses == tun_.addresses()) return {};
+  const std::optional<Error> failure = configure(desired).firewall;
+  if (failure && desired.requires_firewall) return Fail(*failure);
+  return tun_.change_addresses(desired.addresses);
+}
+
+HostConfigurator::Outcome NetworkApplier::configure(Desired& desired) {
+  // An address that the node has given up needs protection for as long as the device has it.
+  for (const Address& own : tun_.reachable(tun_.addresses()))
+    desired.firewall.own.insert(Prefix::host(own));
+  auto out = host_.apply(desired.firewall, desired.network.interfaces,
+                         {.has_ipv6 = tun_.families().v6,
+                          .kill_switch = desired.kill_switch,
+                          .has_addresses = tun_.is_active()});
+  // The main table now blocks new flows, so none can start after the kill switch has listed the
+  // TCP servers. KillSwitch::take_repair() reports a failure.
+  (void)(desired.kill_switch ? kill_switch_.load(desired.firewall) : kill_switch_.unload());
+  return out;
+}
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,51 @@
+// Applies what the NetworkPlanner wants to the kernel: the firewall, forwarding, routes, the kill
+// switch and the TUN device, in that order. Runs on a Reconciler's thread, and knows nothing of the
+// node. Destruction reverts all changes but a kill switch.
+#pragma once
+#include "daemon/host_network/host_configurator.h"
+#include "daemon/routing/forwarding_monitor.h"
+#include "daemon/routing/kill_switch.h"
+#include "daemon/tun/tun_link.h"
+
+namespace ginnel::daemon {
+
+class NetworkApplier {
+ public:
+  struct Desired {
+    Firewall firewall;  // apply() fills in the parts that it reads from the host
+    runtime::HostNetwork network;
+    std::vector<Address> addresses;         // the node's
+    std::set<Address> guest_dns_addresses;  // where the overlay's DNS server serves guests
+    bool kill_switch = false;
+    bool requires_firewall = true;  // tun.require_firewall
+  };
+  struct Report {
+    HostConfigurator::Outcome outcome;
+    Repair device;
+    std::vector<Address> addresses;       // the node's, as far as the device has followed them
+    std::set<Address> foreign_resolvers;  // those on which another program has port 53
+    // See HostConfigurator.
+    std::set<std::string> loosened_interfaces;
+    std::vector<NftTable> filter_tables;
+    // See ForwardingMonitor.
+    std::map<Prefix, Error> blocked;
+    std::vector<Error> lan_problems;
+  };
+
+  NetworkApplier(const std::filesystem::path& state_directory, TunLink& tun,
+                 KillSwitch& kill_switch);
+
+  // Idempotent, and cheap if nothing has changed. Blocks for as long as nft takes.
+  Report apply(Desired desired);
+
+ private:
+  HostConfigurator::Outcome configure(Desired& desired);
+  Result<void, Error> change_addresses(Desired desired);
+
+  TunLink& tun_;
+  KillSwitch& kill_switch_;
+  HostConfigurator host_;
+  ForwardingMonitor monitor_;
+};
+
+}  // namespace ginnel::daemon

@@ -1,0 +1,6 @@
+if(NOT WIN32)
+  add_subdirectory(server)
+endif()
+foreach(module admin status doc http)
+  add_subdirectory(${module})
+endforeach()

@@ -1,0 +1,267 @@
+#include "setup/redeem.h"
+
+#include <ginnel/remedy.h>
+
+#include <algorithm>
+
+#include "base/drain.h"
+#include "base/hub_errors.h"
+#include "base/rfc3339.h"
+#include "config/values.h"
+#include "io/clock.h"
+#include "io/entropy.h"
+#include "io/event_loop.h"
+#include "io/underlay.h"
+#include "node/core/identity/joiner.h"
+#include "runtime/engine/socket_sink.h"
+#include "runtime/engine/uplinks.h"
+#include "runtime/tcp_transport/tcp_transport.h"
+
+namespace ginnel::runtime {
+namespace {
+
+using wire::RejectCode;
+
+// Reports clock skew without blaming either side, since we cannot tell which clock is wrong.
+Error clock_error(Nanoseconds hub_ahead) {
+  Error out = make_clock_error({.local_time = io::wall(), .hub_ahead = hub_ahead});
+  out.text = "join: " + out.text;
+  return out;
+}
+
+Error rejection_error(const node::Rejection& rejection) {
+  if (rejection.hub_clock_offset) return clock_error(*rejection.hub_clock_offset);
+  switch (rejection.code) {
+    case RejectCode::kTokenInvalid:
+      return {Errc::kTokenInvalid, "join: the hub does not recognize this token",
+              Remedy::kGetToken};
+    case RejectCode::kTokenUsed:
+      return {Errc::kTokenUsed, "join: the token has no uses left", Remedy::kGetToken};
+    case RejectCode::kTokenExpired:
+      return {Errc::kTokenExpired, "join: the token has expired", Remedy::kGetToken};
+    case RejectCode::kTokenCancelled:
+      return {Errc::kTokenRevoked, "join: the token was revoked", Remedy::kGetToken};
+    case RejectCode::kNameTaken:
+      return {Errc::kNameTaken, "join: " + rejection.text, Remedy::kChooseNodeName};
+    case RejectCode::kRevoked:
+      return {Errc::kRevoked, "join: " + rejection.text, Remedy::kJoinWithNewIdentity};
+    case RejectCode::kUnconfirmed:
+      return {Errc::kDenied, "join: " + rejection.text, Remedy::kAskToReadmit};
+    case RejectCode::kVersion:
+      return {Errc::kVersion, "join: " + rejection.text,
+              "upgrade the older side, then retry with the same token"};
+    case RejectCode::kBusy: return {Errc::kTimeout, "join: " + rejection.text, Remedy::kRetryJoin};
+    case RejectCode::kWrongNetwork:
+      return {Errc::kWrongNetwork, "join: " + rejection.text, Remedy::kGetToken};
+    case RejectCode::kCertificateExpired:
+      return {Errc::kDenied, "join: the hub's certificate is expired or not yet valid",
+              Remedy::kDiagnoseHub};
+    case RejectCode::kInternal:
+      return {Errc::kDenied, "join: " + rejection.text, Remedy::kRepairHubAndRetry};
+    default: return {Errc::kDenied, "join: " + rejection.text, Remedy::kGetToken};
+  }
+}
+
+struct ResolvedHubs {
+  std::vector<std::vector<Endpoint>> endpoints;  // per hub in the token
+  std::string text;                              // for messages
+};
+
+ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& planner) {
+  ResolvedHubs out;
+  const path::Nat64 nat64 = discover_nat64();
+  for (const wire::TokenHub& hub : token.hubs) {
+    auto& endpoints = out.endpoints.emplace_back();
+    for (const std::string& name : hub.endpoints) {
+      const auto found = nat64.expand(planner.resolve(name));
+      endpoints.insert(endpoints.end(), found.begin(), found.end());
+      if (!out.text.empty()) out.text += ", ";
+      out.text += name;
+      if (found.empty()) out.text += " (name not found)";
+    }
+  }
+  return out;
+}
+
+void feed_joiner(node::Joiner& joiner, PathId path, std::span<const io::Received> received) {
+  for (const io::Received& batch : received) {
+    batch.for_each_datagram(
+        [&](Bytes bytes) { joiner.handle_datagram(io::now(), path, batch.from, bytes); });
+  }
+}
+
+// Dials the hubs over TCP if UDP does not succeed quickly.
+class TcpFallbackDialer {
+ public:
+  TcpFallbackDialer(io::EventLoop& loop, node::Joiner& joiner, const ResolvedHubs& hubs)
+      : loop_(loop), joiner_(joiner), hubs_(hubs), alarm_(loop.add_alarm([this] { dial(); })) {}
+
+  Result<void, Error> start(tcp_transport::DialPlanner planner, const io::EgressPolicy& egress) {
+    auto created = tcp_transport::TcpTransport::make(
+        loop_, std::move(planner), [this](const tcp_fallback::TcpEvent& report) {
+          joiner_.set_connected(io::now(), report.to,
+                                report.kind == tcp_fallback::TcpEvent::Kind::kOpen);
+          failure_ = std::max(failure_, report.reason);
+        });
+    if (!created) return Fail(created.error());
+    transport_ = *std::move(created);
+    transport_->set_egress_lookup([&egress](const Address& to) { return egress.resolve(to, {}); });
+    loop_.set(alarm_, io::now() + tcp_fallback::kTcpRaceDelay);
+    return loop_.watch(pool()->fd(), {.read = true}, [this](io::Ready) {
+      feed_joiner(joiner_, kTcp, pool()->receive(io::now()));
+    });
+  }
+  tcp_transport::TcpConnectionPool* pool() { return transport_ ? &transport_->pool() : nullptr; }
+  path::Reason failure() const { return failure_; }
+
+ private:
+  static constexpr Nanoseconds kDialInterval = 1500ms;
+
+  void dial() {
+    for (const auto& endpoints : hubs_.endpoints) {
+      for (const Endpoint& endpoint : endpoints)
+        transport_->execute({tcp_fallback::TcpCommand::Kind::kDialHub, endpoint});
+    }
+    loop_.set(alarm_, io::now() + kDialInterval);
+  }
+
+  io::EventLoop& loop_;
+  node::Joiner& joiner_;
+  const ResolvedHubs& hubs_;
+  io::Alarm alarm_;
+  std::unique_ptr<tcp_transport::TcpTransport> transport_;
+  path::Reason failure_ = path::Reason::kOk;
+};
+
+// Delay before printing a "still waiting" message.
+constexpr Nanoseconds kProgressDelay = 2s;
+
+std::string waiting_message(const node::Joiner& joiner, const std::string& hubs,
+                            Nanoseconds timeout) {
+  const std::string reason =
+      joiner.last_rejection() ? joiner.last_rejection()->text : "no response from " + hubs + " yet";
+  return reason + "; waiting up to " + config::format_duration(timeout);
+}
+
+bool is_literal_address(const std::string& endpoint) {
+  return Endpoint::parse(endpoint).has_value();
+}
+
+// Preserves DNS names from the token, since the addresses may change.
+RedeemResult make_redeem_result(const node::JoinResult& outcome, const wire::Token& token) {
+  RedeemResult out{outcome.chain, outcome.network_name, outcome.overlay_v4, outcome.hubs};
+  for (wire::HubEntry& hub : out.hubs) {
+    const auto named = std::ranges::find(token.hubs, hub.session, &wire::TokenHub::session);
+    if (named == token.hubs.end()) continue;
+    if (!std::ranges::all_of(named->endpoints, is_literal_address))
+      hub.endpoints = named->endpoints;
+  }
+  return out;
+}
+
+// Returns the rules that make each uplink the default, starting with the host's own choice.
+std::vector<io::EgressRules> rules_by_uplink(const UplinkOptions& options) {
+  const auto network = read_host_network();
+  const HostUplinks uplinks =
+      network ? find_uplinks(*network, options).value_or(HostUplinks{}) : HostUplinks{};
+  std::vector out{uplinks.rules};
+  for (std::size_t i = 1; i < uplinks.usable.size(); ++i) {
+    auto& by_source = out.emplace_back(uplinks.rules).by_source;
+    for (const Address& unspecified : {Address::v4(0), Address{}}) {
+      const auto source = uplinks.usable[i].source_for(unspecified);
+      if (source && by_source.contains(*source)) by_source[unspecified] = by_source[*source];
+    }
+  }
+  return out;
+}
+
+Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::UdpSocket& socket,
+                                           const io::EgressPolicy& egress, Nanoseconds timeout) {
+  auto key = io::entropy();
+  if (!key) return Fail(key.error());
+  auto loop = io::EventLoop::make();
+  if (!loop) return Fail(loop.error());
+
+  node::LocalIdentity identity;
+  identity.role = request.token.role;
+  identity.identity = request.identity.clone();
+  identity.session = request.session.clone();
+  identity.chain = request.chain;
+  identity.network = request.token.network;
+  tcp_transport::DialPlanner planner = request.tcp.value_or(tcp_transport::DialPlanner());
+  const ResolvedHubs resolved = resolve_hubs(request.token, planner);
+  const Instant start = io::now();
+  node::Joiner joiner(
+      {.token = request.token.clone(), .endpoints = resolved.endpoints, .name = request.name},
+      identity, Rng(*key), start, io::wall());
+  io::ReceiveBatch batch(16, 2048);
+  TcpFallbackDialer dialer(**loop, joiner, resolved);
+  if (request.tcp) {
+    if (auto started = dialer.start(std::move(planner), egress); !started)
+      return Fail(started.error());
+  }
+  SocketOutbox outbox(socket, nullptr, dialer.pool());
+  auto watched = (*loop)->watch(socket.fd(), {.read = true}, [&](io::Ready) {
+    feed_joiner(joiner, kSocket, socket.receive(batch));
+  });
+  if (!watched) return Fail(watched.error());
+  const auto report_progress = [&](const std::string& text) {
+    if (request.on_progress) request.on_progress(text);
+  };
+  report_progress("contacting the hub at " + resolved.text);
+  std::optional<Instant> progress_at = start + kProgressDelay;
+  const std::stop_callback wake(request.stop, [&] { (*loop)->wake(); });
+  while (!joiner.outcome() && io::now() - start < timeout && !request.stop.stop_requested()) {
+    const Instant now = io::now();
+    if (progress_at && *progress_at <= now) {
+      report_progress(waiting_message(joiner, resolved.text, request.timeout));
+      progress_at.reset();
+    }
+    const auto deadline = joiner.next_timeout();
+    if (deadline && *deadline <= now) joiner.handle_timeout(now);
+    const auto next = drain(joiner, now, outbox, [](auto) {});
+    outbox.flush();
+    const Instant timeout_at = start + timeout;
+    const Instant end =
+        std::min({next.value_or(timeout_at), progress_at.value_or(timeout_at), timeout_at});
+    (*loop)->run_once(std::max(end - now, 0ns));
+  }
+  (*loop)->unwatch(socket.fd());
+  if (joiner.outcome() && *joiner.outcome()) {
+    return make_redeem_result(**joiner.outcome(), request.token);
+  }
+  if (joiner.outcome()) return Fail(rejection_error(joiner.outcome()->error()));
+  if (request.stop.stop_requested())
+    return Fail(Error{Errc::kCancelled, "join: the call was canceled", ""});
+  if (joiner.last_rejection()) return Fail(rejection_error(*joiner.last_rejection()));
+  Error unreachable{Errc::kHubUnreachable, "join: no hub responded at " + resolved.text,
+                    "check that the hub is running and reachable over UDP or TCP"};
+  tcp_fallback::append_dial_failure(dialer.failure(), unreachable);
+  return Fail(std::move(unreachable));
+}
+
+}  // namespace
+
+// Repeating a JOIN does not use up the token. The turns grow, so that a slow hub gets enough time.
+Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
+  constexpr Nanoseconds kUplinkTurnStep = 4s;
+  io::EgressPolicy egress;
+  auto socket = io::UdpSocket::open({.gro = false, .egress = &egress});
+  if (!socket) return Fail(socket.error());
+  io::mark_as_underlay((*socket)->fd());  // passes the kill switch
+  const auto uplinks = rules_by_uplink({request.uplinks, {}, io::mark_of((*socket)->fd())});
+  Nanoseconds left = request.timeout;
+  Nanoseconds turn = uplinks.size() > 1 ? kUplinkTurnStep : left;
+  for (std::size_t i = 0;;) {
+    egress.set(uplinks[i]);
+    auto result = redeem_through(request, **socket, egress, std::min(turn, left));
+    left -= turn;
+    if (result || left <= 0ns) return result;
+    if (result.error().code == Errc::kTimeout) continue;  // the hub is busy
+    if (result.error().code != Errc::kHubUnreachable) return result;
+    i = (i + 1) % uplinks.size();
+    if (i == 0) turn += kUplinkTurnStep;
+  }
+}
+
+}  // namespace ginnel::runtime
