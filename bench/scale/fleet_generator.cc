@@ -69,8 +69,8 @@ struct Arrival {
 };
 
 // Sends from a member's address.
-struct MemberOutbox {
-  runtime::SocketOutbox& shared;
+struct MemberSink {
+  runtime::SocketSink& shared;
   Address source;
 
   Bytes slot() { return shared.slot(); }
@@ -102,7 +102,7 @@ class Generator {
     read(*probe_, node::kProbeSocket, arrivals);
     for (Arrival& arrival : arrivals) deliver(arrival);
     run_timers(start);
-    outbox_.flush();
+    sink_.flush();
     lag_ = std::max(lag_, io::now() - std::exchange(last_start_, start) - slept);
     is_busy_ = arrivals.size() >= kBatchDatagrams;
     return std::ranges::count(ready, std::uint64_t{STDIN_FILENO}, &io::Poller::Event::tag) > 0;
@@ -175,13 +175,13 @@ class Generator {
 
   void pump(std::size_t index) {
     Member& member = members_[index];
-    MemberOutbox outbox{outbox_, member.address};
+    MemberSink sink{sink_, member.address};
     const Instant now = io::now();
     std::optional<Instant> next;
-    if (member.joiner) next = drain(*member.joiner, now, outbox, [](auto) {});
+    if (member.joiner) next = drain(*member.joiner, now, sink, [](auto) {});
     if (member.joiner && member.joiner->outcome()) start_node(member);
     for (bool more = member.node != nullptr; std::exchange(more, false);) {
-      next = drain(*member.node, io::now(), outbox, [&](const node::Event& event) {
+      next = drain(*member.node, io::now(), sink, [&](const node::Event& event) {
         const auto* request = std::get_if<node::StoreRequest>(&event);
         if (request) member.node->handle_stored(request->ticket);
         more |= request != nullptr;
@@ -228,7 +228,7 @@ class Generator {
   std::unique_ptr<io::Poller> poller_ = io::Poller::make().value();
   std::unique_ptr<io::UdpSocket> main_ = open_socket(kMainPort);
   std::unique_ptr<io::UdpSocket> probe_ = open_socket(kMainPort + 1);
-  runtime::SocketOutbox outbox_{*main_, probe_.get()};
+  runtime::SocketSink sink_{*main_, probe_.get()};
   io::ReceiveBatch batch_{kBatchDatagrams};
   std::deque<Member> members_;  // a Joiner refers to its member's identity
   std::size_t started_ = 0;

@@ -50,7 +50,7 @@ class Beacon {
 };
 static_assert(ProtocolCore<Beacon>);
 
-struct Wire {  // outbox for drain() that delivers directly to the other beacon
+struct Wire {  // sink for drain() that delivers directly to the other beacon
   Beacon& to;
   Endpoint from;
   Instant now;

@@ -50,7 +50,7 @@ class Network {
   }
 
  private:
-  struct Outbox {
+  struct Sink {
     Network& network;
     Host& from;
     std::array<std::byte, 2000> buffer{};
@@ -74,9 +74,9 @@ class Network {
       next = std::nullopt;
       for (Host& m : hosts_) {
         if (!m.is_up) continue;
-        Outbox outbox{*this, m};
-        next = earlier(next,
-                       drain(m.swim, now_, outbox, [&](const Event& event) { handle(m, event); }));
+        Sink sink{*this, m};
+        next =
+            earlier(next, drain(m.swim, now_, sink, [&](const Event& event) { handle(m, event); }));
       }
     } while (!calls_.empty());
     return next;

@@ -66,8 +66,8 @@ void AgentNet::wake(std::uint32_t member) {
 
 void AgentNet::drain_member(std::uint32_t member) {
   Node& node = *nodes_[member];
-  Outbox outbox{*this, member};
-  const auto next = drain(node.agent, now_, outbox,
+  Sink sink{*this, member};
+  const auto next = drain(node.agent, now_, sink,
                           [&](const swim::AgentEvent& event) { handle_event(member, event); });
   if (!next || (node.wake && *node.wake <= *next)) return;
   node.wake = std::max(*next, now_);

@@ -62,7 +62,7 @@ class AgentNet {
     swim::Agent agent;
     std::optional<Instant> wake;  // time of the current wake event
   };
-  struct Outbox {  // for drain()
+  struct Sink {  // for drain()
     AgentNet& net;
     std::uint32_t from;
     Bytes slot() { return net.buffer_; }

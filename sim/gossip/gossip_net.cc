@@ -110,9 +110,9 @@ void GossipNet::wake(std::uint32_t member) {
 
 void GossipNet::drain_node(std::uint32_t member) {
   Node& node = *nodes_[member];
-  Outbox outbox{*this, member, !node.paused_until};
-  const auto next = drain(node.swim, now_, outbox,
-                          [&](const swim::Event& event) { handle_event(member, event); });
+  Sink sink{*this, member, !node.paused_until};
+  const auto next =
+      drain(node.swim, now_, sink, [&](const swim::Event& event) { handle_event(member, event); });
   if (!next || (node.wake && *node.wake <= *next)) return;
   node.wake = std::max(*next, now_);
   queue_.add(*node.wake, EventKind::kWake, member);

@@ -98,7 +98,7 @@ class GossipNet {
     std::vector<Packet> outbound;  // stream packets queued while blocked
   };
   // Implements the DatagramSink concept for drain().
-  struct Outbox {
+  struct Sink {
     GossipNet& net;
     std::uint32_t from;
     bool open;

@@ -40,7 +40,7 @@ class FakeCore {
 };
 static_assert(ProtocolCore<FakeCore>);
 
-struct SmallOutbox {
+struct SmallSink {
   std::size_t capacity;
   std::vector<Transmit> sent;
   std::array<std::byte, 8> buffer{};
@@ -49,18 +49,18 @@ struct SmallOutbox {
   }
   void commit(const Transmit& t) { sent.push_back(t); }
 };
-static_assert(DatagramSink<SmallOutbox>);
+static_assert(DatagramSink<SmallSink>);
 
-TEST(Drain, RetainsDatagramsWhenOutboxIsFull) {
+TEST(Drain, RetainsDatagramsWhenSinkIsFull) {
   FakeCore core;
   std::array<std::byte, 3> bytes{};
   for (std::uint16_t port = 1; port <= 3; ++port) {
     core.handle_datagram({}, kSocket, Endpoint{{}, port}, bytes);
   }
-  SmallOutbox outbox{.capacity = 2, .sent = {}};
+  SmallSink sink{.capacity = 2, .sent = {}};
   std::vector<std::size_t> events;
-  drain(core, {}, outbox, [&](std::size_t e) { events.push_back(e); });
-  EXPECT_EQ(outbox.sent.size(), 2u);
+  drain(core, {}, sink, [&](std::size_t e) { events.push_back(e); });
+  EXPECT_EQ(sink.sent.size(), 2u);
   EXPECT_EQ(core.pending(), 1u);
   EXPECT_EQ(events.size(), 3u);
 }

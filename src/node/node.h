@@ -3,7 +3,7 @@
 //
 //   Node node(config, identity, stored, epoch, rng, now, wall);
 //   node.handle_datagram(now, kSocket, from, bytes);
-//   drain(node, now, outbox, deliver);
+//   drain(node, now, sink, deliver);
 //   node.messages().send(now, "bob", "chat", bytes);
 //
 // Node only coordinates; its components own the state (see component.h).

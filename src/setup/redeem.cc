@@ -200,7 +200,7 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
     if (auto started = dialer.start(std::move(planner), egress); !started)
       return Fail(started.error());
   }
-  SocketOutbox outbox(socket, nullptr, dialer.pool());
+  SocketSink sink(socket, nullptr, dialer.pool());
   auto watched = (*loop)->watch(socket.fd(), {.read = true}, [&](io::Ready) {
     feed_joiner(joiner, kSocket, socket.receive(batch));
   });
@@ -219,8 +219,8 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
     }
     const auto deadline = joiner.next_timeout();
     if (deadline && *deadline <= now) joiner.handle_timeout(now);
-    const auto next = drain(joiner, now, outbox, [](auto) {});
-    outbox.flush();
+    const auto next = drain(joiner, now, sink, [](auto) {});
+    sink.flush();
     const Instant timeout_at = start + timeout;
     const Instant end =
         std::min({next.value_or(timeout_at), progress_at.value_or(timeout_at), timeout_at});

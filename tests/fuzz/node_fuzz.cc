@@ -124,7 +124,7 @@ struct Datagram {
   ByteVector bytes;
 };
 
-struct Outbox {
+struct Sink {
   Bytes slot() { return buffer; }
   void commit(const Transmit& transmit) {
     queue.push_back({path, from, transmit.to, to_vector(ConstBytes(buffer).first(transmit.size))});
@@ -229,15 +229,15 @@ class Scenario {
 
   void transmit() {
     for (Host& host : hosts_) {
-      Outbox outbox{in_flight_, kSocket, host.endpoint};
+      Sink sink{in_flight_, kSocket, host.endpoint};
       host.deadline =
-          drain(*host.node, now_, outbox, [&](Event event) { handle_event(*host.node, event); });
+          drain(*host.node, now_, sink, [&](Event event) { handle_event(*host.node, event); });
     }
     for (Attacker& attacker : attackers_) {
       if (!attacker.impostor) continue;
-      Outbox outbox{in_flight_, attacker.path, attacker.endpoint};
+      Sink sink{in_flight_, attacker.path, attacker.endpoint};
       attacker.impostor->timeout(now_);
-      attacker.impostor->pump(now_, outbox);
+      attacker.impostor->pump(now_, sink);
     }
   }
 

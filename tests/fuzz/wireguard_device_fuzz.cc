@@ -123,7 +123,7 @@ class Harness {
   void enqueue(int to, ConstBytes bytes) {
     if (in_flight_.size() < kInFlightMax) in_flight_.push_back({to, to_vector(bytes)});
   }
-  struct FuzzOutbox {
+  struct FuzzSink {
     Harness* harness;
     int to;
     std::array<std::byte, 4096> buffer{};
@@ -131,8 +131,8 @@ class Harness {
     void commit(const Transmit& t) { harness->enqueue(to, Bytes(buffer).first(t.size)); }
   };
   void pump(int i) {
-    FuzzOutbox outbox{this, 1 - i};
-    drain(devices_[i], now_, outbox, [](Device::Event&&) {});
+    FuzzSink sink{this, 1 - i};
+    drain(devices_[i], now_, sink, [](Device::Event&&) {});
   }
 
   Reader input_;

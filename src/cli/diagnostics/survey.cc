@@ -114,7 +114,7 @@ node::NatDiscovery Surveyor::discover(const std::vector<node::StunServer>& serve
                                       std::vector<Address> own, const SurveyOptions& options,
                                       Rng rng) {
   node::NatDiscovery nat(std::move(rng));
-  runtime::SocketOutbox outbox(*main_, probe_.get());
+  runtime::SocketSink sink(*main_, probe_.get());
   const Instant deadline = io::now() + kNatDiscoveryTimeout;
   nat.set_local(std::move(own), main_->local().port);
   nat.set_servers(io::now(), servers);
@@ -123,8 +123,8 @@ node::NatDiscovery Surveyor::discover(const std::vector<node::StunServer>& serve
   };
   while (io::now() < deadline) {
     if (!options.want_nat && nat.has_tested_probe_ports()) break;
-    const auto next = drain(nat, io::now(), outbox, [](const auto&) {});
-    outbox.flush();
+    const auto next = drain(nat, io::now(), sink, [](const auto&) {});
+    sink.flush();
     // Stop once no request is outstanding and the only timer left is the periodic refresh.
     if (!next || *next - io::now() > node::NatDiscovery::kResponseTimeout) break;
     poll_once(next);

@@ -118,17 +118,17 @@ class Impostor {
     device_.handle_timeout(now);
     if (channels_) channels_->handle_timeout(now);
   }
-  std::optional<Instant> pump(Instant now, auto& outbox) {
-    const auto next = drain(device_, now, outbox, [](wireguard::Device::Event) {});
+  std::optional<Instant> pump(Instant now, auto& sink) {
+    const auto next = drain(device_, now, sink, [](wireguard::Device::Event) {});
     if (!device_.current_key_pair(peer_)) return next;
-    for (; !frames_.empty(); frames_.pop_front()) seal(now, frames_.front(), outbox);
+    for (; !frames_.empty(); frames_.pop_front()) seal(now, frames_.front(), sink);
     if (!channels_) return next;
     while (!messages_.empty() &&
            channels_->send_control(messages_.front().first, messages_.front().second)) {
       messages_.pop_front();
     }
     for (ByteVector packet; !(packet = path_.poll(now, *channels_)).empty();)
-      seal(now, packet, outbox);
+      seal(now, packet, sink);
     return earlier(next, earlier(path_.next_timeout(now), channels_->next_timeout()));
   }
 
@@ -194,9 +194,9 @@ class Impostor {
       if (heartbeat) send(wire::HeartbeatAck{*heartbeat, target_.endpoint, 0});
     }
   }
-  void seal(Instant now, ConstBytes plaintext, auto& outbox) {
-    const auto size = device_.seal(now, peer_, plaintext, outbox.slot());
-    if (size) outbox.commit({.path = kSocket, .to = target_.endpoint, .size = *size});
+  void seal(Instant now, ConstBytes plaintext, auto& sink) {
+    const auto size = device_.seal(now, peer_, plaintext, sink.slot());
+    if (size) sink.commit({.path = kSocket, .to = target_.endpoint, .size = *size});
   }
 
   Target target_;

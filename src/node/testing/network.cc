@@ -73,10 +73,10 @@ std::shared_ptr<TestNode> NodeTest::start(Config config, LocalIdentity identity,
   };
   out->host->timeout = [self](Instant now) { self->node->handle_timeout(now); };
   out->host->pump = [this, self](Instant now) {
-    Wire::Slot outbox{wire_, self->host->endpoint};
+    Wire::Slot sink{wire_, self->host->endpoint};
     std::optional<Instant> next;
     for (std::size_t before = 0;;) {
-      next = drain(*self->node, now, outbox, [&](Event event) { handle(*self, std::move(event)); });
+      next = drain(*self->node, now, sink, [&](Event event) { handle(*self, std::move(event)); });
       if (self->events.size() == before) return next;
       before = self->events.size();
     }
@@ -149,8 +149,8 @@ Joiner::Outcome NodeTest::join(const std::string& token_text, LocalIdentity& ide
   };
   host->timeout = [joiner](Instant now) { joiner->handle_timeout(now); };
   host->pump = [this, joiner, at](Instant now) {
-    Wire::Slot outbox{wire_, at};
-    return drain(*joiner, now, outbox, [](auto) {});
+    Wire::Slot sink{wire_, at};
+    return drain(*joiner, now, sink, [](auto) {});
   };
   wire_.add(host);
   wire_.run(10s, [&] { return joiner->outcome().has_value(); });
@@ -214,8 +214,8 @@ std::shared_ptr<Impostor> NodeTest::start_impostor(const LocalIdentity& identity
   };
   host->timeout = [out](Instant now) { out->timeout(now); };
   host->pump = [this, out, at](Instant now) {
-    Wire::Slot outbox{wire_, at};
-    return out->pump(now, outbox);
+    Wire::Slot sink{wire_, at};
+    return out->pump(now, sink);
   };
   wire_.add(host);
   return out;

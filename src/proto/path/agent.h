@@ -17,7 +17,7 @@
 //   agent.set_relays(now, relays);
 //   agent.set_remote_candidates(now, candidates);
 //   agent.request_direct(now);            // there is traffic for this peer
-//   drain(agent, now, outbox, on_event);
+//   drain(agent, now, sink, on_event);
 //   agent.selected();                     // where to send data
 //
 // The agent handles only plaintext inner frames; the caller encrypts its output and authenticates

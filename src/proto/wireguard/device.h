@@ -5,7 +5,7 @@
 //   device.set_endpoint(now, bob, kSocket, bob_endpoint);
 //   device.seal(now, bob, plaintext, out);                    // staged until there is a session
 //   auto opened = device.open(now, kSocket, from, datagram);  // decrypts in place
-//   drain(device, now, outbox, on_event);                     // sends all pending packets
+//   drain(device, now, sink, on_event);                     // sends all pending packets
 //
 // Roaming is not automatic: the Device reports new source addresses and the caller decides.
 //

@@ -147,7 +147,7 @@ Result<void, Error> Engine::open_search_sockets() {
 }
 
 Result<void, Error> Engine::watch_sockets() {
-  outbox_.emplace(*main_, probe_.get(), tcp(), punched_.get());
+  sink_.emplace(*main_, probe_.get(), tcp(), punched_.get());
   // If there are forwarding threads, they read the main socket, and this thread only writes to it.
   auto watched = loop_->watch(main_->fd(), {.read = !forwarding_threads_}, [this](io::Ready ready) {
     // A queued error sets both flags, even if neither is of interest.
@@ -346,7 +346,7 @@ void Engine::pump() {
   std::optional<Instant> next;
   for (bool more = true; more;) {
     more = false;
-    next = drain(*node_, now, *outbox_, [&](node::Event event) {
+    next = drain(*node_, now, *sink_, [&](node::Event event) {
       handle(std::move(event));
       more = true;
     });
@@ -363,7 +363,7 @@ void Engine::pump() {
   // Publish before sending, so that the receiving thread knows a new key pair before the peer uses
   // it.
   if (plane_) plane_->publish();
-  const bool sent = outbox_->flush();
+  const bool sent = sink_->flush();
   if (plane_) plane_->write_tun();
   loop_->set_interest(main_->fd(), {.read = !forwarding_threads_, .write = !sent});
   loop_->set(alarm_, next);

@@ -119,7 +119,7 @@ class Engine {
   // Datagrams dropped by the UDP sockets' receive buffers, and by the TCP transport.
   std::uint32_t socket_drops() const { return main_->drops() + punched_->drops(); }
   std::uint64_t tcp_drops() const { return tcp_transport_ ? tcp_transport_->pool().drops() : 0; }
-  std::uint64_t send_drops() const { return outbox_->dropped(); }
+  std::uint64_t send_drops() const { return sink_->dropped(); }
   const HostUplinks& uplinks() const { return uplinks_; }
   std::optional<tcp_fallback::Proxy> proxy() const {
     return tcp_transport_ ? tcp_transport_->planner().proxy() : std::nullopt;
@@ -204,7 +204,7 @@ class Engine {
   std::unique_ptr<tcp_transport::TcpTransport> tcp_transport_;  // null if link.tcp is "off"
   std::unique_ptr<io::PunchedSockets> punched_;
   Instant next_load_report_;
-  std::optional<SocketOutbox> outbox_;
+  std::optional<SocketSink> sink_;
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;

@@ -18,17 +18,17 @@ std::optional<Endpoint> punched_key_of(const Transmit& transmit, ConstBytes data
 
 }  // namespace
 
-SocketOutbox::SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe,
-                           tcp_transport::TcpConnectionPool* tcp, const io::PunchedSockets* punched)
+SocketSink::SocketSink(io::UdpSocket& main, io::UdpSocket* probe,
+                       tcp_transport::TcpConnectionPool* tcp, const io::PunchedSockets* punched)
     : memory_(kMemoryBytes), main_{&main}, probe_{probe}, tcp_(tcp), punched_(punched) {}
 
-std::span<std::byte> SocketOutbox::slot() {
+std::span<std::byte> SocketSink::slot() {
   const bool full = group_count_ == kGroupsMax || memory_.size() - used_ < kSlotBytes;
   if (full && !flush()) return {};
   return Bytes(memory_).subspan(used_, kSlotBytes);
 }
 
-bool SocketOutbox::can_append(const SocketQueue& queue, const Transmit& transmit) const {
+bool SocketSink::can_append(const SocketQueue& queue, const Transmit& transmit) const {
   const io::Outgoing& group = group_.message;
   const std::size_t size = group.bytes.size();
   return group_.queue == &queue && transmit.segment_size == 0 && group.to == transmit.to &&
@@ -38,7 +38,7 @@ bool SocketOutbox::can_append(const SocketQueue& queue, const Transmit& transmit
          size + transmit.size <= dataplane::kMessageBytesMax;
 }
 
-void SocketOutbox::commit(const Transmit& transmit) {
+void SocketSink::commit(const Transmit& transmit) {
   SocketQueue& udp = transmit.path == node::kProbeSocket ? probe_ : main_;
   if (!udp.socket) return;
   SocketQueue& queue = transmit.path == kTcp ? tcp_queue_ : udp;
@@ -62,7 +62,7 @@ void SocketOutbox::commit(const Transmit& transmit) {
             punched_key};
 }
 
-void SocketOutbox::close_group() {
+void SocketSink::close_group() {
   const bool may_be_punched = punched_ && group_.queue && group_.punched_key;
   if (const auto socket = may_be_punched ? punched_->find(*group_.punched_key) : nullptr) {
     punched_batch_.add(group_.message);
@@ -75,12 +75,12 @@ void SocketOutbox::close_group() {
   group_.queue = nullptr;
 }
 
-bool SocketOutbox::flush(SocketQueue& queue) {
+bool SocketSink::flush(SocketQueue& queue) {
   if (!queue.socket || queue.batch.empty()) return true;
   return !queue.socket->send(queue.batch).would_block;
 }
 
-bool SocketOutbox::flush() {
+bool SocketSink::flush() {
   close_group();
   if (tcp_ && !tcp_queue_.batch.empty()) tcp_->send(io::now(), tcp_queue_.batch.pending());
   tcp_queue_.batch.clear();

@@ -1,9 +1,9 @@
 // A DatagramSink that sends a core's datagrams on the appropriate socket, grouping equal-sized
 // datagrams to one destination with UDP_SEGMENT. Datagrams for a null `probe` or `tcp` are dropped.
 //
-//   SocketOutbox outbox(main, probe);
-//   drain(node, now, outbox, deliver);
-//   outbox.flush();
+//   SocketSink sink(main, probe);
+//   drain(node, now, sink, deliver);
+//   sink.flush();
 #pragma once
 #include "base/core.h"
 #include "io/punched_sockets.h"
@@ -12,7 +12,7 @@
 
 namespace ginnel::runtime {
 
-class SocketOutbox {
+class SocketSink {
  public:
   // Maximum sends per flush().
   static constexpr std::size_t kGroupsMax = 64;
@@ -20,9 +20,9 @@ class SocketOutbox {
   // Fits the control thread's largest datagram: a WireGuard message with a 2048-byte payload.
   static constexpr std::size_t kSlotBytes = 2112;
 
-  SocketOutbox(io::UdpSocket& main, io::UdpSocket* probe,
-               tcp_transport::TcpConnectionPool* tcp = nullptr,
-               const io::PunchedSockets* punched = nullptr);
+  SocketSink(io::UdpSocket& main, io::UdpSocket* probe,
+             tcp_transport::TcpConnectionPool* tcp = nullptr,
+             const io::PunchedSockets* punched = nullptr);
 
   std::span<std::byte> slot();
   void commit(const Transmit& transmit);

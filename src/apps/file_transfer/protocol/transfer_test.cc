@@ -72,7 +72,7 @@ class Inbox {
 };
 
 // A Sender with an in-memory file.
-class Outbox {
+class Sink {
  public:
   Sender core;
   std::string content;
@@ -109,7 +109,7 @@ class Outbox {
 
 // Transfers `step` bytes at a time, until idle or `until` bytes are acknowledged.
 struct Wire {
-  Outbox& out;
+  Sink& out;
   Inbox& in;
   std::size_t step = 1000;
   ByteVector to_receiver{};
@@ -140,7 +140,7 @@ TEST(TransferOptions, DeliversFileWithAnyChunkSize) {
       if (step < 10 && size > 100'000) continue;
       Files files;
       Inbox in(files);
-      Outbox out;
+      Sink out;
       const std::string content = random_content(size);
       out.offer({.name = "a", .directory = "sub"}, content);
       Wire{out, in, step}.run();
@@ -156,7 +156,7 @@ TEST(TransferOptions, DeliversFileWithAnyChunkSize) {
 TEST(TransferOptions, SendsMultipleFilesOnOneStream) {
   Files files;
   Inbox in(files);
-  Outbox out;
+  Sink out;
   for (const std::string name : {"a", "b", "c"}) {
     out.offer({.name = name}, random_content(1000, name[0]));
     Wire{out, in}.run();
@@ -171,7 +171,7 @@ TEST(TransferOptions, ResumesFromPartialFile) {
   Files files;
   {
     Inbox in(files);
-    Outbox out;
+    Sink out;
     out.offer({.name = "a"}, content);
     Wire{out, in}.run(1 << 20);
     EXPECT_TRUE(out.done.empty());
@@ -179,7 +179,7 @@ TEST(TransferOptions, ResumesFromPartialFile) {
   const std::size_t part = files.at(part_name("a")).size();
   ASSERT_GE(part, std::size_t{1} << 20);
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a"}, content);
   Wire{out, in}.run();
   EXPECT_EQ(out.start_offset, part);
@@ -191,7 +191,7 @@ TEST(TransferOptions, RestartsIfPartialFileDiffers) {
   const std::string content = random_content(100'000);
   Files files{{part_name("a"), random_content(50'000, 2)}};
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a"}, content);
   Wire{out, in}.run();
   EXPECT_EQ(out.start_offset, 0u);
@@ -202,7 +202,7 @@ TEST(TransferOptions, TruncatesOversizedPartialFile) {
   const std::string content = random_content(1000);
   Files files{{part_name("a"), content + "more"}};
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a"}, content);
   Wire{out, in}.run();
   EXPECT_EQ(out.pushed, 0u);
@@ -214,7 +214,7 @@ TEST(TransferOptions, SkipsIdenticalFile) {
   for (const bool replace : {false, true}) {
     Files files{{"a", content}};
     Inbox in(files);
-    Outbox out;
+    Sink out;
     out.offer({.replace = replace, .name = "a"}, content);
     Wire{out, in}.run();
     ASSERT_EQ(out.done.size(), 1u);
@@ -229,7 +229,7 @@ TEST(TransferOptions, OverwritesOnlyWithReplaceFlag) {
   for (const std::string& old : {random_content(1000, 2), random_content(999), std::string()}) {
     Files files{{"a", old}};
     Inbox in(files);
-    Outbox out;
+    Sink out;
     out.offer({.name = "a"}, content);
     Wire{out, in}.run();
     ASSERT_EQ(out.rejected.size(), 1u);
@@ -264,7 +264,7 @@ TEST(TransferOptions, DoesNotRevealDigestOfExistingFile) {
 TEST(TransferOptions, PipelinesSmallFiles) {
   Files files{{"same", "same"}, {"other", "another content"}};
   Inbox in(files);
-  Outbox out;
+  Sink out;
   for (const std::string name : {"a", "same", "b", "other", "c"})
     out.core.offer_whole({.name = name}, bytes_of(name));
   EXPECT_EQ(out.core.in_flight(), 5u);
@@ -286,7 +286,7 @@ TEST(TransferOptions, PipelinesSmallFiles) {
 TEST(TransferOptions, InvalidOfferNeverReachesDriver) {
   Files files;
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a", .directory = "../up"}, "content");
   Wire{out, in}.run();
   ASSERT_EQ(out.rejected.size(), 1u);
@@ -300,7 +300,7 @@ TEST(TransferOptions, InvalidOfferNeverReachesDriver) {
 TEST(TransferOptions, ReportsFullDiskAndContinues) {
   Files files;
   Inbox in(files);
-  Outbox out;
+  Sink out;
   in.disk_space = 300'000;
   out.offer({.name = "a"}, random_content(1 << 20));
   Wire{out, in, 100'000}.run();
@@ -316,7 +316,7 @@ TEST(TransferOptions, ReportsFullDiskAndContinues) {
 TEST(TransferOptions, DiscardsFileOnChecksumMismatch) {
   Files files;
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a"}, "content");
   Wire wire{out, in};
   while (files.empty()) ASSERT_TRUE(wire.exchange());
@@ -337,7 +337,7 @@ TEST(TransferOptions, DiscardsFileOnChecksumMismatch) {
 TEST(TransferOptions, NeverAcknowledgesUnwrittenBytes) {
   Files files;
   Inbox in(files);
-  Outbox out;
+  Sink out;
   out.offer({.name = "a"}, random_content(1 << 20));
   Wire wire{out, in, 50'000};
   std::uint64_t last = 0;

@@ -2,7 +2,7 @@
 // join` needs no daemon.
 //
 //   Joiner joiner({.token = …, .endpoints = resolved}, identity, rng, now, wall);
-//   drain(joiner, now, outbox, deliver);  // until joiner.outcome()
+//   drain(joiner, now, sink, deliver);  // until joiner.outcome()
 //
 // Hubs are tried in token order, moving on after a rejection or a short timeout. The first JOINED
 // wins.

@@ -105,8 +105,8 @@ class PolicyRoutes : public NodeTest {
     };
     host->timeout = [phone](Instant now) { phone->device->handle_timeout(now); };
     host->pump = [this, phone](Instant now) {
-      Wire::Slot outbox{wire_, phone->endpoint};
-      return drain(*phone->device, now, outbox, [](const auto&) {});
+      Wire::Slot sink{wire_, phone->endpoint};
+      return drain(*phone->device, now, sink, [](const auto&) {});
     };
     wire_.add(host);
   }

@@ -32,7 +32,7 @@ ByteVector inner_packet(const Address& source, const Address& destination, std::
 
 class WgClientInteropTest : public ::testing::Test {
  protected:
-  struct TestOutbox {
+  struct TestSink {
     WgClientInteropTest& test;
     bool from_node;
     std::array<std::byte, 2048> buffer{};
@@ -114,7 +114,7 @@ class WgClientInteropTest : public ::testing::Test {
     if (wire::inner_kind(opened->plaintext) == wire::InnerKind::kIp) ++client_received_;
   }
   void drain_both() {
-    TestOutbox node_box{*this, true};
+    TestSink node_box{*this, true};
     drain(*node_, now_, node_box, [&](const Event& event) {
       if (std::holds_alternative<TunPacket>(event)) ++node_received_;
       if (const auto* notice = std::get_if<Notice>(&event)) notices_ += notice->text + "\n";
@@ -123,7 +123,7 @@ class WgClientInteropTest : public ::testing::Test {
         if (row->name == kClientEndpointsRecord) ++endpoint_writes_;
       }
     });
-    TestOutbox client_box{*this, false};
+    TestSink client_box{*this, false};
     drain(*client_, now_, client_box, [](const auto&) {});
   }
   void run(Nanoseconds time) {

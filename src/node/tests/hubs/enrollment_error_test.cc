@@ -76,8 +76,8 @@ TEST_F(EnrollmentErrorTest, JoinerReturnsWhenTheBusyHubToldItTo) {
       if (const auto* unknown = std::get_if<wireguard::UnknownInitiator>(&*event))
         (void)busy_hub.accept(now, unknown->token, {});
     }
-    Wire::Slot outbox{wire_, kHubEndpoint};
-    drain_output(busy_hub, now, outbox, [](auto) {});
+    Wire::Slot sink{wire_, kHubEndpoint};
+    drain_output(busy_hub, now, sink, [](auto) {});
     return std::optional<Instant>();
   };
   wire_.add(host);

@@ -43,9 +43,9 @@ class AgentCluster {
   // Sends the member's pending output. Call after using operator[].
   void flush(std::size_t i) {
     Node& node = *nodes_[i];
-    TestOutbox outbox;
-    drain(node.agent, now_, outbox, [&](AgentEvent event) { handle(i, std::move(event)); });
-    for (auto& [to, datagram] : outbox.out) {
+    TestSink sink;
+    drain(node.agent, now_, sink, [&](AgentEvent event) { handle(i, std::move(event)); });
+    for (auto& [to, datagram] : sink.out) {
       const auto target = find(to);
       if (!target) continue;
       schedule([this, from = node.endpoint, t = *target, bytes = std::move(datagram)]() mutable {
@@ -108,7 +108,7 @@ class AgentCluster {
     std::vector<AgentEvent> events;
     std::map<StreamId, std::pair<std::size_t, StreamId>> streams;  // local end -> remote end
   };
-  struct TestOutbox {
+  struct TestSink {
     ByteVector bytes = ByteVector(70'000);
     std::vector<std::pair<Endpoint, ByteVector>> out;
     Bytes slot() { return bytes; }

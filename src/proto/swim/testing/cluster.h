@@ -132,7 +132,7 @@ class Cluster {
     std::map<StreamId, std::pair<std::size_t, StreamId>> streams;  // local end -> remote end
     std::size_t datagrams = 0;
   };
-  struct TestOutbox {
+  struct TestSink {
     std::vector<std::byte> bytes = std::vector<std::byte>(70'000);
     std::vector<std::pair<Endpoint, ByteVector>> out;
     Bytes slot() { return bytes; }
@@ -177,9 +177,9 @@ class Cluster {
   }
 
   void drain_node(std::size_t i) {
-    TestOutbox outbox;
-    drain(nodes_[i]->swim, now_, outbox, [&](Event event) { handle_event(i, std::move(event)); });
-    for (auto& [to, bytes] : outbox.out) send(i, to, std::move(bytes));
+    TestSink sink;
+    drain(nodes_[i]->swim, now_, sink, [&](Event event) { handle_event(i, std::move(event)); });
+    for (auto& [to, bytes] : sink.out) send(i, to, std::move(bytes));
   }
   void send(std::size_t from, const Endpoint& to, ByteVector bytes) {
     ++nodes_[from]->datagrams;

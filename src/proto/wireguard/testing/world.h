@@ -145,7 +145,7 @@ class World {
     int to;
     ByteVector bytes;
   };
-  struct TestOutbox {
+  struct TestSink {
     World* world;
     int from;
     std::array<std::byte, 4096> buffer{};
@@ -173,8 +173,8 @@ class World {
     }
   }
   void pump(int i) {
-    TestOutbox outbox{this, i};
-    drain(device(i), now, outbox,
+    TestSink sink{this, i};
+    drain(device(i), now, sink,
           [&](Device::Event event) { record_event(nodes_[i], std::move(event)); });
   }
   static void record_event(Node& node, Device::Event event) {

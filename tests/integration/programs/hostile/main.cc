@@ -136,7 +136,7 @@ node::StoredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& soc
   config.hub = node::HubConfig{.public_endpoint = socket.local(), .probe_port = 0};
   node::Node hub(std::move(config), own.clone(), {}, 1, rng.fork("hub"), io::now(), io::wall());
   std::cout << "token " << value_or_die(hub.admin().invite(io::now(), {})) << std::endl;
-  runtime::SocketOutbox outbox(socket, nullptr);
+  runtime::SocketSink sink(socket, nullptr);
   io::ReceiveBatch batch(16, 4096);
   std::optional<node::StoredPeer> out;
   const Instant end = io::now() + 60s;
@@ -146,14 +146,14 @@ node::StoredPeer await_victim(const node::LocalIdentity& own, io::UdpSocket& soc
     }
     const auto due = hub.next_timeout();
     if (due && *due <= io::now()) hub.handle_timeout(io::now());
-    drain(hub, io::now(), outbox, [&](node::Event event) {
+    drain(hub, io::now(), sink, [&](node::Event event) {
       const auto* request = std::get_if<node::StoreRequest>(&event);
       if (!request) return;
       hub.handle_stored(request->ticket);
       if (request->name.starts_with(node::kRegistrationRowPrefix))
         out = records::decode<node::StoredPeer>(request->bytes);
     });
-    outbox.flush();
+    sink.flush();
     std::this_thread::sleep_for(1ms);
   }
   if (!out) die("timed out waiting for the victim peer");
