@@ -75,7 +75,7 @@ ginnel_module(node_core NODE
   SOURCES core/route.cc core/address_pool.cc core/directory.cc core/events.cc
     core/identity/bootstrap.cc core/identity/epoch.cc core/identity/handshake_history.cc core/identity/joiner.cc
     core/identity/pins.cc core/identity/trust_store.cc
-    core/session_state/bypass_policy.cc core/session_state/hello_exchange.cc core/session_state/hub_link.cc
+    core/session_state/step_aside_policy.cc core/session_state/hello_exchange.cc core/session_state/hub_link.cc
     core/session_state/peer_link.cc core/session_state/session_table.cc
   DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane
     ginnel_directory ginnel_kcp ginnel_kv ginnel_path ginnel_port_search ginnel_raft ginnel_records
@@ -125,7 +125,7 @@ ginnel_test(node_test NODE
     coordination/master/lock_table_test.cc messaging/messaging_test.cc messaging/suspended_channels_test.cc
     paths/path_manager_test.cc paths/port_search/port_search_manager_test.cc routing/routes/route_selector_test.cc
     sessions/authorization_test.cc sessions/backlog_test.cc core/session_state/hello_exchange_test.cc
-    core/session_state/bypass_policy_test.cc core/session_state/hub_link_test.cc core/session_state/ip_mode_test.cc
+    core/session_state/step_aside_policy_test.cc core/session_state/hub_link_test.cc core/session_state/ip_mode_test.cc
     core/session_state/message_duplicator_test.cc core/session_state/peer_link_test.cc
     core/session_state/peer_timeout_test.cc core/session_state/session_table_test.cc reporting/link_map_test.cc
     testing/message_fuzzer.cc routing/wg_clients/wg_client_manager_test.cc

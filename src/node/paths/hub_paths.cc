@@ -15,7 +15,7 @@ constexpr Nanoseconds kHubAgentLinger = 15min;
 // Between probes of the addresses that have not responded.
 constexpr Nanoseconds kHubRoundInterval = 30s;
 // The node measures a working direct path twice per second during a detour.
-constexpr Nanoseconds kBypassedPathLifetime = 3s;
+constexpr Nanoseconds kAvoidedPathLifetime = 3s;
 
 enum class HubDemand {
   kNone,
@@ -38,7 +38,7 @@ HubDemand demand_of(Instant now, const Session& hub) {
 void PathManager::review(Instant now, Session& session) {
   // On the hub's side of a detour, the node's direct route is known only from the MEASURE frames
   // that arrive on it. When those stop, it may be dead.
-  if (!has_agent(session) && now - session.path.measured_at > kBypassedPathLifetime)
+  if (!has_agent(session) && now - session.path.measured_at > kAvoidedPathLifetime)
     session_control_->set_direct_route(now, session, std::nullopt);
   if (!session.is_to_hub()) return;
   const HubDemand demand = demand_of(now, session);

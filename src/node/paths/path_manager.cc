@@ -8,7 +8,7 @@
 namespace ginnel::node {
 namespace {
 
-// Returns 0 if IP packets bypass the congestion controller, which then cannot drain the queue.
+// Returns 0 if IP packets are unmanaged: the congestion controller then cannot drain the queue.
 std::uint32_t drained_rtt_us(Instant now, const Session& session) {
   const Instant ip_sent{session.traffic->last_sent_ns.load(std::memory_order_relaxed)};
   if (!session.is_managed() && ip_sent > now - 1s) return 0;

@@ -58,8 +58,8 @@ class PathManager : Component {
   static bool is_quiet(Instant now, const Session& session);
   path::MeasurementBudget& measurement_budget() { return measurement_budget_; }
   // Returns true if the session is relayed by choice.
-  static bool is_bypassing(const Session& session) {
-    return has_agent(session) && session.path.agent->is_bypassing();
+  static bool is_avoiding_direct(const Session& session) {
+    return has_agent(session) && session.path.agent->is_avoiding_direct();
   }
   // Records an authenticated packet.
   void handle_received(Instant now, Session& session, const wireguard::Route& from);

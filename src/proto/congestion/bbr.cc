@@ -200,7 +200,7 @@ void Bbr::update_min_rtt(Instant now, const recovery::RateSample& sample, double
   const bool is_expired = has_jumped || now - *min_rtt_stamp_ > kParams.min_rtt_filter_len;
   if (min_rtt_ && latest_rtt_ >= *min_rtt_ && !is_expired) return;
   // Deviation: an app-limited sender has no queue to drain, so it skips ProbeRTT and waits for a
-  // low sample. A high one may be due to its own bypassed packets.
+  // low sample. A high one may be due to its own unmanaged packets.
   if (min_rtt_ && is_app_limited_ && latest_rtt_ > round_time()) return;
   // Deviation: several senders that overload a queue can only drain it together. A new minimum
   // means that another one has begun.

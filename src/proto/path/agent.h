@@ -221,7 +221,7 @@ class PathAgent {
   const Explanation& explanation() const { return explanation_; }
   const std::optional<PathId>& detour() const { return detour_; }
   // Whether the detour avoids a direct path. It still does for a minute after that path fails.
-  bool is_bypassing() const { return detour_ && is_bypassing_; }
+  bool is_avoiding_direct() const { return detour_ && is_avoiding_direct_; }
   // Whether there is traffic that another relay could serve better.
   bool wants_relays(Instant now) const;
   // Returns how much lower the RTT of `path` is than that of the current path, if it is lower.
@@ -409,7 +409,7 @@ class PathAgent {
   ReplayCache<64> seen_probes_;  // transactions mixed with their sequence numbers
 
   std::optional<PathId> detour_;
-  bool is_bypassing_ = false;
+  bool is_avoiding_direct_ = false;
   std::map<PathId, Survey> surveys_;  // an entry outlives its relay until the hold is forgotten
   Preference remote_preference_ = Preference::kAuto;
   Traffic traffic_, remote_traffic_;

@@ -21,7 +21,7 @@ constexpr Nanoseconds kMeasureLifetime = 3s;
 // The far end may learn of a new relay a little later, so the first probes are repeated quickly.
 constexpr int kFirstProbes = 8;
 // A direct path that stays down for this long must not keep the session from trying TCP.
-constexpr Nanoseconds kBypassGrace = 60s;
+constexpr Nanoseconds kAvoidDirectGrace = 60s;
 // Hysteresis: a path that has narrowly lost a trial must not come back for its lower cost.
 constexpr double kWinnerBonus = 1.12;
 // Sparse traffic pays for too few samples to compare paths. They are measured at the full rate for
@@ -91,7 +91,7 @@ bool PathAgent::is_pinned() const {
 }
 
 void PathAgent::set_detour(Instant now, std::optional<PathId> path, Verdict verdict) {
-  is_bypassing_ = is_bypassing() || has_direct_path();
+  is_avoiding_direct_ = is_avoiding_direct() || has_direct_path();
   if (std::exchange(detour_, path) != path) detour_changed_at_ = now;
   update_active(now, verdict);
 }
@@ -172,7 +172,7 @@ PathAgent::Options PathAgent::detour_options(Instant now) {
 void PathAgent::compare_paths(Instant now) {
   timers_.set(Timer::kMeasure, now + kContenderInterval);
   if (has_direct_path()) direct_seen_at_ = now;
-  if (now - direct_seen_at_ > kBypassGrace) is_bypassing_ = false;
+  if (now - direct_seen_at_ > kAvoidDirectGrace) is_avoiding_direct_ = false;
   // Light traffic is sampled rarely, and the time between its samples is no backlog.
   if (meter_.offered() < PathMonitor::kLightLoad) unsaturated_at_ = now;
   // With a single path, only a fresh port or TCP could do better, and only under load.
@@ -315,7 +315,7 @@ std::optional<Nanoseconds> PathAgent::lead_of(PathId path) const {
 std::vector<Measurement> PathAgent::measurements(Instant now) const {
   std::vector<Measurement> out;
   for (const auto& [path, survey] : surveys_) {
-    if (path == kSocket && !has_direct_path() && !is_bypassing()) continue;
+    if (path == kSocket && !has_direct_path() && !is_avoiding_direct()) continue;
     if (survey.result &&
         (detour_ || now - std::max(survey.result->at, measure_until_ - kTrafficWindow) <=
                         PathMonitor::kLossWindow))

@@ -167,14 +167,14 @@ TEST(PathComparison, HeavyLossCountsButSingleOutageDoesNot) {
   }
 }
 
-TEST(PathComparison, StopsBypassingDirectPathThatStaysDown) {
+TEST(PathComparison, StopsAvoidingDirectPathThatStaysDown) {
   ComparedPaths paths(1, {240ms}, {60ms});
   paths.run(10s);
   paths.direct.loss = 1;
   paths.run(50s);
-  EXPECT_TRUE(paths.leader.is_bypassing());
+  EXPECT_TRUE(paths.leader.is_avoiding_direct());
   paths.run(20s);
-  EXPECT_FALSE(paths.leader.is_bypassing());
+  EXPECT_FALSE(paths.leader.is_avoiding_direct());
 }
 
 TEST(PathComparison, MarginDependsOnBothPreferences) {

@@ -112,7 +112,7 @@ void PathAgent::select(Instant now, const std::optional<SelectedPath>& next, Ver
     if (selected_pair()->is_validated()) refresh_mtu(now, selected_pair()->mtu);
     // A detour that was chosen while there was no direct path has only beaten other relays, so it
     // yields to the new path.
-    if (config_.is_leader && !is_bypassing_) detour_.reset();
+    if (config_.is_leader && !is_avoiding_direct_) detour_.reset();
   }
   update_active(now, verdict);
 }
@@ -158,7 +158,7 @@ void PathAgent::refresh_reason() {
 
 Reason PathAgent::compute_reason() const {
   if (selected_pair() && selected_pair()->state() == PairState::kDead) return Reason::kPathDied;
-  if (has_direct_path()) return is_bypassing() ? Reason::kRelayBetter : Reason::kOk;
+  if (has_direct_path()) return is_avoiding_direct() ? Reason::kRelayBetter : Reason::kOk;
   if (!selected_) return Reason::kNoPath;
   if (std::ranges::any_of(pairs_, drops_data)) return Reason::kDropsData;
   if (std::ranges::any_of(pairs_, &CandidatePair::has_died)) return Reason::kPathDied;

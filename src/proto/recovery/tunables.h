@@ -148,7 +148,7 @@ struct TransportTunables {
     Nanoseconds retest_delay_max = 2min;  // empirical
   } guard;
 
-  // Loss measurement for bypassed IP packets.
+  // Loss measurement for unmanaged IP packets.
   struct Meter {
     Nanoseconds sample_interval = 200ms;  // empirical: TCP backs off every RTT meanwhile
     // A single loss burst may be a brief outage or a slow start overshoot, so require loss in
@@ -188,7 +188,7 @@ struct TransportTunables {
   } mode;
 
   // When repair steps aside.
-  struct Bypass {
+  struct StepAside {
     Nanoseconds speed_interval = 2s;  // empirical: longer than the overshoot of Startup
     float rate_gain = 0.5;            // per sample; empirical
     // The control thread is saturated if it is this busy in two consecutive intervals.
@@ -208,7 +208,7 @@ struct TransportTunables {
     Nanoseconds trial_time = 5s;      // empirical
     Nanoseconds trial_spacing = 10s;  // until one has passed; empirical
     std::array<Nanoseconds, 4> retry_delays = {1min, 4min, 16min, 64min};  // empirical
-  } bypass;
+  } step_aside;
 
   // A session's transport state and status.
   struct Link {

@@ -1,7 +1,7 @@
-// Decides whether IP packets to a peer are managed by the path's transport or bypass it. They are
+// Decides whether IP packets to a peer are managed by the path's transport. They are
 // managed from the moment that there is a reason until a hold time has passed without one. Only
 // seconds with traffic count, since an idle path proves nothing. The caller removes and withholds
-// the reasons that bypass_policy.h overrules.
+// the reasons that step_aside_policy.h overrules.
 #pragma once
 #include <algorithm>
 #include <array>

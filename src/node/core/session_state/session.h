@@ -11,13 +11,13 @@
 #include "dataplane/traffic.h"
 #include "node/channels/channels.h"
 #include "node/core/config.h"
-#include "node/core/session_state/bypass_policy.h"
 #include "node/core/session_state/hello_exchange.h"
 #include "node/core/session_state/hub_link.h"
 #include "node/core/session_state/ip_mode.h"
 #include "node/core/session_state/loss_meter.h"
 #include "node/core/session_state/peer_link.h"
 #include "node/core/session_state/peer_timeout.h"
+#include "node/core/session_state/step_aside_policy.h"
 #include "node/core/session_state/stray_probes.h"
 #include "node/core/session_state/throughput_meter.h"
 #include "proto/path/agent.h"
@@ -116,7 +116,7 @@ struct SessionRelay {
 struct SessionLoad {
   std::optional<Instant> saturated_since;
   std::uint64_t ip_bytes = 0;  // sent through the control thread
-  BypassPolicy bypass;
+  StepAsidePolicy step_aside;
 };
 
 // Owned by LinkRepairManager.

@@ -36,7 +36,7 @@ SessionLoad* load_of(const Session& session) {
 }
 
 bool is_overruled(const Session& session, IpMode::Reason reason) {
-  return load_of(session) && load_of(session)->bypass.overrules(reason);
+  return load_of(session) && load_of(session)->step_aside.overrules(reason);
 }
 
 SessionRepair& repair_of(Session& session) {
@@ -70,8 +70,8 @@ void retire_link(SessionTable& sessions, SessionRepair& repair) {
   repair.next_number = repair.link->path().next_number();
   sessions.retire(std::move(repair.link));
   repair.next_review.reset();
-  // The measurements are as stale as the link's, unless the traffic has only bypassed it.
-  if (repair.load && !repair.load->bypass.is_aside()) repair.load.reset();
+  // The measurements are as stale as the link's, unless the traffic was only unmanaged.
+  if (repair.load && !repair.load->step_aside.is_aside()) repair.load.reset();
 }
 
 }  // namespace
@@ -170,7 +170,7 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
     return pair->receive_stats().packets >= kTunables.meter.packets_min;
   };
   // A one-way sender receives little more than loss reports, which must bring repair back.
-  const bool is_aside = load_of(session) && load_of(session)->bypass.is_aside();
+  const bool is_aside = load_of(session) && load_of(session)->step_aside.is_aside();
   if (!is_aside && std::ranges::none_of(session.key_pairs, is_busy)) return;
   SessionRepair& repair = repair_of(session);
   if (!repair.meter.is_due(now)) return;
@@ -194,9 +194,9 @@ void LinkRepairManager::check_path(Instant now, Session& session, std::optional<
 void LinkRepairManager::check_benefit(Instant now, Session& session,
                                       std::optional<Nanoseconds> rtt) {
   SessionRepair& repair = *session.repair;
-  BypassPolicy& bypass = repair.load->bypass;
+  StepAsidePolicy& step_aside = repair.load->step_aside;
   measure_offloaded_rate(now);
-  const BypassPolicy::Sample sample{
+  const StepAsidePolicy::Sample sample{
       .ip_bytes = repair.load->ip_bytes + session.traffic->sent_bytes.load(),
       .total_bytes = session.tx_total() + session.rx_total(),
       .rtt = rtt.value_or(kTunables.mode.default_rtt),
@@ -204,29 +204,30 @@ void LinkRepairManager::check_benefit(Instant now, Session& session,
       .is_repairing = repair.mode.has(IpMode::kLoss),
       .last_loss = repair.last_loss,
       .loss_reported_at = repair.loss_reported_at};
-  switch (bypass.update(now, sample, load_)) {
-    case BypassPolicy::Change::kNone: return;
-    case BypassPolicy::Change::kStepAside: {
+  switch (step_aside.update(now, sample, load_)) {
+    case StepAsidePolicy::Change::kNone: return;
+    case StepAsidePolicy::Change::kStepAside: {
       IpMode mode = repair.mode;
       for (const IpMode::Reason reason : {IpMode::kLoss, IpMode::kSaturated, IpMode::kPrecaution}) {
-        if (bypass.overrules(reason)) mode.remove(reason);
+        if (step_aside.overrules(reason)) mode.remove(reason);
       }
       set_mode(now, session, mode);
       break;
     }
-    case BypassPolicy::Change::kRepair: handle_loss(now, session, repair.info.loss, rtt); break;
-    case BypassPolicy::Change::kResume: break;
+    case StepAsidePolicy::Change::kRepair: handle_loss(now, session, repair.info.loss, rtt); break;
+    case StepAsidePolicy::Change::kResume: break;
   }
   // The precaution diverts packets from the fast path before it has become a reason.
   if (has_high_rtt(session, rtt)) out_.forwarding_changed(session.handle);
 }
 
 void LinkRepairManager::measure_offloaded_rate(Instant now) {
-  if (!load_.is_relieved(now) || now - offloaded_rate_at_ < kTunables.bypass.speed_interval) return;
+  if (!load_.is_relieved(now) || now - offloaded_rate_at_ < kTunables.step_aside.speed_interval)
+    return;
   offloaded_rate_at_ = now;
   double total = 0;
   for (const auto& [handle, session] : sessions_.all()) {
-    if (const SessionLoad* load = load_of(*session)) total += load->bypass.offloaded_rate(now);
+    if (const SessionLoad* load = load_of(*session)) total += load->step_aside.offloaded_rate(now);
   }
   load_.set_offloaded_rate(now, total);
 }
@@ -242,7 +243,7 @@ void LinkRepairManager::check_saturation(Instant now, Session& session,
       !can_manage(session) || is_overruled(session, IpMode::kSaturated))
     return;
   PeerLink& link = use_link(now, session, rtt);
-  // Bypassed packets are not acknowledged, so it takes an empty numbered one to see their queue.
+  // Unmanaged packets are not acknowledged, so it takes an empty numbered one to see their queue.
   if (!session.is_managed()) link.request_rtt_sample();
   const congestion::PathStats path = link.path().stats();
   const bool is_saturated = path.smoothed_rtt - path.min_rtt >= kTunables.mode.standing_queue_min ||
@@ -273,7 +274,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
   SessionRepair& repair = repair_of(session);
   repair.loss_reported_at = repair.last_loss = now;
   if (is_overruled(session, IpMode::kLoss)) {
-    repair.load->bypass.on_loss_report();
+    repair.load->step_aside.on_loss_report();
     repair.info.loss = loss;  // in case the traffic slows down
     return;
   }
@@ -281,7 +282,7 @@ void LinkRepairManager::handle_loss(Instant now, Session& session, double loss,
   const bool was_on = repair.mode.has(IpMode::kLoss), was_managed = session.is_managed();
   add_reason(now, session, IpMode::kLoss, rtt);
   if (was_on || !repair.mode.has(IpMode::kLoss)) return;
-  // The link has not seen the bypassed packets. Without the reported rate, FEC and copies would
+  // The link has not seen the unmanaged packets. Without the reported rate, FEC and copies would
   // start only after it had lost enough packets of its own.
   if (!was_managed) repair.link->path().set_initial_loss(loss);
   repair.link->reset_stats();
@@ -317,7 +318,7 @@ void LinkRepairManager::review(Instant now, Session& session) {
   repair.next_review = now + 1s;
 }
 
-// Packets that are already queued are still sent after a change to bypass.
+// Packets that are already queued are still sent after the session has become unmanaged.
 void LinkRepairManager::set_mode(Instant now, Session& session, IpMode mode) {
   SessionRepair& repair = *session.repair;
   const bool was_on = repair.mode.has(IpMode::kLoss), is_on = mode.has(IpMode::kLoss);

@@ -1,5 +1,5 @@
 // Owns each session's transport (peer_link.h), and collects the reasons for which IP packets use it
-// instead of the fast path (ip_mode.h), unless repair has stepped aside (bypass_policy.h).
+// instead of the fast path (ip_mode.h), unless repair has stepped aside (step_aside_policy.h).
 //
 // A managed session always has a link. Any other session has one only while it is in use, because a
 // hub has thousands of idle sessions. A new link continues above the packet numbers of the last.
@@ -15,7 +15,7 @@ class LinkRepairManager : Component {
   LinkRepairManager(const NodeContext& node, const RelayShaper& shaper)
       : Component(node), shaper_(shaper) {}
 
-  // Returns false if the IP packet bypasses the transport.
+  // Returns false if the IP packet is unmanaged.
   bool push(Instant now, Session& session, ConstBytes packet, std::optional<Nanoseconds> rtt);
   // The number and permit of the next packet of KCP frames. It does not allocate a link.
   static Channels::Packet next_packet(Instant now, const Session& session);
@@ -25,7 +25,7 @@ class LinkRepairManager : Component {
   static std::optional<recovery::PacketOutcome> poll_outcome(Instant now, Session& session);
   void handle_frame(Instant now, Session& session, const wire::Frame& frame,
                     std::optional<Nanoseconds> rtt, const PeerLink::Deliver& deliver);
-  // Whether IP packets to this peer must bypass the fast path.
+  // Whether IP packets to this peer must leave the fast path.
   bool needs_slow_path(const Session& session, std::optional<Nanoseconds> rtt) const;
   // Takes the kernel's count of datagrams that did not fit into the socket's receive buffer.
   void set_socket_drops(Instant now, std::uint32_t total) {

@@ -52,7 +52,8 @@ path::Reason TransportManager::reason_against_tcp(const Session& session) const 
   if (link && link->failure && !(tcp_lost_trial && link->failure == path::Reason::kTcpClosed))
     return *link->failure;
   if (tcp_lost_trial) return path::Reason::kTcpNoBetter;
-  if (session.is_direct() || PathManager::is_bypassing(session)) return path::Reason::kTcpNotNeeded;
+  if (session.is_direct() || PathManager::is_avoiding_direct(session))
+    return path::Reason::kTcpNotNeeded;
   return link ? path::Reason::kProbing : path::Reason::kIdle;
 }
 

@@ -85,7 +85,7 @@ tcp_fallback::TransportSelector::Inputs TransportManager::selector_inputs(Instan
   const Instant data{session.traffic->expected_received_ns.load()};
   return {.can_check = is_up && can_check(session),
           // TCP would take the route that the detour avoids.
-          .is_direct = is_direct || PathManager::is_bypassing(session),
+          .is_direct = is_direct || PathManager::is_avoiding_direct(session),
           .is_busy = now - link.busy_at < kBusyWindow,
           .is_offline = !is_up && !recently_rejected,
           .heartbeat_overdue = session.is_heartbeat_overdue(now),

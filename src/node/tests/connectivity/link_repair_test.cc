@@ -431,7 +431,7 @@ TEST_F(NodeLinkRepairTest, HubRepairsHighRttPathBeforeNodeReportsRtt) {
   EXPECT_EQ(arrived_from(0, *carol).size(), 200u);
 }
 
-TEST_F(NodeLinkRepairTest, HighRttPathIsBypassedOnlyWhileItIsFast) {
+TEST_F(NodeLinkRepairTest, HighRttPathIsUnmanagedOnlyWhileItIsFast) {
   Session& session = *alice_->node->sessions().find(hub_->node->self().id);
   for (std::uint64_t* counter : {&session.tx_bytes, &session.rx_bytes}) {
     for (const unsigned mbits : {140u, 200u, 140u}) {
@@ -458,7 +458,7 @@ TEST_F(NodeLinkRepairTest, SaturatedNodeDropsPrecautionButRepairsLoss) {
   }
   EXPECT_FALSE(session.is_managed());
   send_to(*hub_, 2000);
-  EXPECT_FALSE(session.is_managed()) << "the thread is idle only because of the bypass";
+  EXPECT_FALSE(session.is_managed()) << "the thread is idle only because repair stands aside";
   wire_.drop = [this](const Endpoint&, const Endpoint&) { return rng_.chance(0.05); };
   send_to(*hub_, 400);
   EXPECT_TRUE(alice_->node->status().peer_info(wire_.now(), hub_->node->self().id)->repair.is_on);
@@ -494,7 +494,8 @@ TEST_F(NodeLinkRepairTest, OneWaySenderReturnsToRepair) {
     if (i < 100) send_between(*bob_, *alice_, 1, 10ms);
     if (i >= 100) wire_.run(10ms, [] { return false; });
   }
-  ASSERT_TRUE(session.repair && session.repair->load && session.repair->load->bypass.is_aside());
+  ASSERT_TRUE(session.repair && session.repair->load &&
+              session.repair->load->step_aside.is_aside());
   set_loss(0.05);
   send(800);
   EXPECT_TRUE(session.is_managed());

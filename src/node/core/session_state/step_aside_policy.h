@@ -1,4 +1,4 @@
-// Decides when link repair steps aside: IP packets then bypass the transport although there is a
+// Decides when link repair steps aside: IP packets are then unmanaged although there is a
 // reason to manage them (ip_mode.h). The reasons predict what a loss-based TCP would suffer. This
 // policy overrules them by measuring what the traffic really achieves.
 //
@@ -23,7 +23,7 @@ class ControlLoad {
   // `total` is the time that the thread has spent on anything but waiting for work. A node whose
   // driver never calls this is never saturated.
   void set_busy_time(Instant now, Nanoseconds total);
-  // `rate` is the sum of BypassPolicy::offloaded_rate() over all sessions.
+  // `rate` is the sum of StepAsidePolicy::offloaded_rate() over all sessions.
   void set_offloaded_rate(Instant now, double rate);
 
   // Whether the thread has been saturated in the last few seconds.
@@ -49,7 +49,7 @@ class ControlLoad {
   Instant trials_open_until_;
 };
 
-class BypassPolicy {
+class StepAsidePolicy {
  public:
   struct Sample {
     std::uint64_t ip_bytes = 0;     // cumulative; sent IP packets, without the overhead of repair
@@ -76,7 +76,7 @@ class BypassPolicy {
 
   bool is_aside() const { return aside_.has_value(); }
   bool overrules(IpMode::Reason reason) const;
-  // The recent bytes per second that bypass the transport because the thread was saturated.
+  // The recent bytes per second that are unmanaged because the thread was saturated.
   double offloaded_rate(Instant now) const;
 
  private:

@@ -1,4 +1,4 @@
-#include "node/core/session_state/bypass_policy.h"
+#include "node/core/session_state/step_aside_policy.h"
 
 #include <gtest/gtest.h>
 
@@ -22,8 +22,8 @@ struct Transfer {
   double loss = 0;
   bool is_cubic = false;  // leaves the managed path with a large window, which each loss reduces
 
-  BypassPolicy policy{};
-  BypassPolicy::Sample sample{};
+  StepAsidePolicy policy{};
+  StepAsidePolicy::Sample sample{};
   Instant repairing_until{};
   int reductions = 0;
   int lossy_samples = 0;  // since the last report
@@ -50,7 +50,7 @@ struct Server {
   void advance(Transfer& transfer) {
     const bool is_aside = transfer.policy.is_aside();
     if (!is_aside) transfer.reductions = 0;
-    BypassPolicy::Sample& sample = transfer.sample;
+    StepAsidePolicy::Sample& sample = transfer.sample;
     bool has_lost = false;
     for (Nanoseconds time{0}; time < kStep; time += kRtt) {
       const double bytes =
@@ -65,10 +65,10 @@ struct Server {
     sample.rtt = kRtt;
     sample.is_managed = !is_aside;
     sample.is_repairing = now < transfer.repairing_until;
-    const BypassPolicy::Change change = transfer.policy.update(now, sample, load);
-    transfer.changes += change != BypassPolicy::Change::kNone;
-    if (change == BypassPolicy::Change::kStepAside) transfer.repairing_until = now;
-    if (change == BypassPolicy::Change::kRepair) transfer.repairing_until = now + 60s;
+    const StepAsidePolicy::Change change = transfer.policy.update(now, sample, load);
+    transfer.changes += change != StepAsidePolicy::Change::kNone;
+    if (change == StepAsidePolicy::Change::kStepAside) transfer.repairing_until = now;
+    if (change == StepAsidePolicy::Change::kRepair) transfer.repairing_until = now + 60s;
     if (is_aside) transfer.time_aside += kStep;
   }
   static double rate(const Transfer& transfer) {
@@ -105,7 +105,7 @@ struct Server {
 
 std::vector<Transfer> eight(const Transfer& transfer) { return std::vector<Transfer>(8, transfer); }
 
-TEST(BypassPolicy, TrafficThatIgnoresLossLeavesSaturatedThreadPermanently) {
+TEST(StepAsidePolicy, TrafficThatIgnoresLossLeavesSaturatedThreadPermanently) {
   Server server{eight({.managed = 40, .unaided = 100, .loss = 0.001})};
   server.warm_up();
   server.run(5s);
@@ -114,7 +114,7 @@ TEST(BypassPolicy, TrafficThatIgnoresLossLeavesSaturatedThreadPermanently) {
   for (const Transfer& transfer : server.transfers) EXPECT_EQ(transfer.changes, 1);
 }
 
-TEST(BypassPolicy, TrafficThatNeedsRepairIsTriedAloneAndRarely) {
+TEST(StepAsidePolicy, TrafficThatNeedsRepairIsTriedAloneAndRarely) {
   for (const double managed : {26., 55.}) {
     const Transfer cubic{.managed = managed, .unaided = 12, .loss = 0.001, .is_cubic = true};
     Server server{eight(cubic), 7 * managed};
@@ -130,7 +130,7 @@ TEST(BypassPolicy, TrafficThatNeedsRepairIsTriedAloneAndRarely) {
   }
 }
 
-TEST(BypassPolicy, EachPathOfMixedTrafficFindsItsBetterMode) {
+TEST(StepAsidePolicy, EachPathOfMixedTrafficFindsItsBetterMode) {
   Server server{eight({.managed = 40, .unaided = 100, .loss = 0.001}), 100};
   for (std::size_t i = 0; i < 8; i += 2) server.transfers[i].unaided = 12;
   server.warm_up();
@@ -139,7 +139,7 @@ TEST(BypassPolicy, EachPathOfMixedTrafficFindsItsBetterMode) {
     EXPECT_EQ(transfer.time_aside > 9min, transfer.unaided > transfer.managed);
 }
 
-TEST(BypassPolicy, TransferThatStartsOnSaturatedThreadGetsItsLossRepaired) {
+TEST(StepAsidePolicy, TransferThatStartsOnSaturatedThreadGetsItsLossRepaired) {
   Server server{eight({.managed = 55, .unaided = 12, .loss = 0.001, .is_cubic = true})};
   server.warm_up();
   server.run(5s);
@@ -153,7 +153,7 @@ TEST(BypassPolicy, TransferThatStartsOnSaturatedThreadGetsItsLossRepaired) {
 }
 
 // The fast transfer loses about two packets per second.
-TEST(BypassPolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
+TEST(StepAsidePolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
   struct Case {
     double mbits, loss, capacity;
   };
@@ -167,7 +167,7 @@ TEST(BypassPolicy, NoTrialWithoutSaturationOrForFastOrSlowTransfer) {
   }
 }
 
-TEST(BypassPolicy, SlowUplinkKeepsItsQueueManagement) {
+TEST(StepAsidePolicy, SlowUplinkKeepsItsQueueManagement) {
   Server server{{{.managed = 2, .unaided = 2}, {.managed = 40, .unaided = 75}}, 40};
   server.run(5s);
   ASSERT_EQ(server.count_aside(), 2);
@@ -175,7 +175,7 @@ TEST(BypassPolicy, SlowUplinkKeepsItsQueueManagement) {
   EXPECT_TRUE(server.transfers[1].policy.overrules(IpMode::kSaturated));
 }
 
-TEST(BypassPolicy, SlowHostReturnsOnlyOnce) {
+TEST(StepAsidePolicy, SlowHostReturnsOnlyOnce) {
   Server server{{{.managed = 40, .unaided = 90}}, 40};
   server.run(1h);
   EXPECT_EQ(server.transfers[0].changes, 3);
@@ -184,7 +184,7 @@ TEST(BypassPolicy, SlowHostReturnsOnlyOnce) {
   EXPECT_EQ(server.count_aside(), 0);
 }
 
-TEST(BypassPolicy, UnrelatedSaturationIsForgottenBesideFastPath) {
+TEST(StepAsidePolicy, UnrelatedSaturationIsForgottenBesideFastPath) {
   Server server{{{.managed = 900, .unaided = 900}, {.managed = 20, .unaided = 20}}};
   server.warm_up();
   server.capacity = 1;
@@ -195,7 +195,7 @@ TEST(BypassPolicy, UnrelatedSaturationIsForgottenBesideFastPath) {
   EXPECT_FALSE(server.transfers[1].policy.is_aside());
 }
 
-TEST(BypassPolicy, EndOfTransferDoesNotHinderTheNext) {
+TEST(StepAsidePolicy, EndOfTransferDoesNotHinderTheNext) {
   Server server{{{.managed = 400, .unaided = 500}}, 1e6};
   Transfer& transfer = server.transfers[0];
   for (int i = 0; i < 5; ++i) {
@@ -209,7 +209,7 @@ TEST(BypassPolicy, EndOfTransferDoesNotHinderTheNext) {
 }
 
 // Whatever the rates and the loss are, a steady transfer switches ever more rarely.
-TEST(BypassPolicy, SteadyTrafficNeverFlaps) {
+TEST(StepAsidePolicy, SteadyTrafficNeverFlaps) {
   Rng rng = Rng::from_seed(1);
   const auto draw = [&](double low, double high) {
     return low * std::pow(high / low, rng.uniform());
@@ -226,7 +226,7 @@ TEST(BypassPolicy, SteadyTrafficNeverFlaps) {
   }
 }
 
-TEST(BypassPolicy, PrecautionReturnsOnlyAfterLoadHasGone) {
+TEST(StepAsidePolicy, PrecautionReturnsOnlyAfterLoadHasGone) {
   Server server{eight({.managed = 40, .unaided = 75})};
   server.run(2s);
   EXPECT_EQ(server.count_aside(), 8);
@@ -237,7 +237,7 @@ TEST(BypassPolicy, PrecautionReturnsOnlyAfterLoadHasGone) {
   EXPECT_EQ(server.count_aside(), 0);
 }
 
-TEST(BypassPolicy, LossBringsRepairBackOnlyIfTrafficStaysSlow) {
+TEST(StepAsidePolicy, LossBringsRepairBackOnlyIfTrafficStaysSlow) {
   Server server{{{.managed = 400, .unaided = 500}}, 1e6};
   Transfer& transfer = server.transfers[0];
   server.run(5s);

@@ -1,4 +1,4 @@
-#include "node/core/session_state/bypass_policy.h"
+#include "node/core/session_state/step_aside_policy.h"
 
 #include <algorithm>
 #include <cmath>
@@ -9,7 +9,7 @@
 namespace ginnel::node {
 namespace {
 
-constexpr auto kBypass = kTunables.bypass;
+constexpr auto kStepAside = kTunables.step_aside;
 constexpr double kFastRate = kTunables.mode.saturation_rate_max;
 constexpr double kFastEntryRate = kFastRate * kTunables.mode.saturation_exit_ratio;
 
@@ -21,18 +21,18 @@ constexpr double kFastEntryRate = kFastRate * kTunables.mode.saturation_exit_rat
 // pause was. Saturation therefore takes two in a row.
 void ControlLoad::set_busy_time(Instant now, Nanoseconds total) {
   const Nanoseconds elapsed = now - sampled_at_;
-  if (elapsed < kBypass.load_interval) return;
+  if (elapsed < kStepAside.load_interval) return;
   sampled_at_ = now;
-  const bool is_busy = total - std::exchange(busy_time_, total) >= elapsed * kBypass.busy_ratio;
+  const bool is_busy = total - std::exchange(busy_time_, total) >= elapsed * kStepAside.busy_ratio;
   if (!std::exchange(was_busy_, is_busy) || !is_busy) return;
   if (!is_relieved(now)) {
     // One saturation may have had another cause, so only fast traffic prolongs the first relief. If
     // the paths saturate the thread as soon as they return, this host is too slow for their rate.
-    const bool is_relapse = offloaded_rate_ > 0 && now < relieved_until_ + kBypass.relapse_time;
+    const bool is_relapse = offloaded_rate_ > 0 && now < relieved_until_ + kStepAside.relapse_time;
     relief_rate_ = is_relapse ? std::min(offloaded_rate_ / 2, kFastRate) : kFastRate;
   }
-  saturated_until_ = now + kBypass.saturation_memory;
-  relieved_until_ = now + kBypass.hold_time;
+  saturated_until_ = now + kStepAside.saturation_memory;
+  relieved_until_ = now + kStepAside.hold_time;
 }
 
 // Once the paths have stepped aside, the thread is idle. That is no reason to return to it, so the
@@ -40,7 +40,7 @@ void ControlLoad::set_busy_time(Instant now, Nanoseconds total) {
 void ControlLoad::set_offloaded_rate(Instant now, double rate) {
   if (!is_relieved(now)) return;
   offloaded_rate_ = rate;
-  if (rate > relief_rate_) relieved_until_ = now + kBypass.hold_time;
+  if (rate > relief_rate_) relieved_until_ = now + kStepAside.hold_time;
 }
 
 // A failed trial slows a connection for seconds. The connections of one node mostly have the same
@@ -48,28 +48,29 @@ void ControlLoad::set_offloaded_rate(Instant now, double rate) {
 bool ControlLoad::admit_trial(Instant now) {
   if (now < trials_open_until_) return true;
   if (now < next_trial_) return false;
-  next_trial_ = now + kBypass.trial_spacing;
+  next_trial_ = now + kStepAside.trial_spacing;
   return true;
 }
 
 void ControlLoad::on_trial_passed(Instant now) {
-  trials_open_until_ = now + kBypass.saturation_memory;
+  trials_open_until_ = now + kStepAside.saturation_memory;
 }
 
 void ControlLoad::on_trial_failed(Instant now) {
   trials_open_until_ = now;
-  next_trial_ = now + kBypass.trial_spacing;
+  next_trial_ = now + kStepAside.trial_spacing;
 }
 
-// --- BypassPolicy
+// --- StepAsidePolicy
 
-BypassPolicy::Change BypassPolicy::update(Instant now, const Sample& sample, ControlLoad& load) {
+StepAsidePolicy::Change StepAsidePolicy::update(Instant now, const Sample& sample,
+                                                ControlLoad& load) {
   const Nanoseconds interval = now - sent_.updated_at();
   measure(now, sample);
   return aside_ ? review(now, sample, interval, load) : consider_stepping_aside(now, sample, load);
 }
 
-bool BypassPolicy::overrules(IpMode::Reason reason) const {
+bool StepAsidePolicy::overrules(IpMode::Reason reason) const {
   if (!aside_) return false;
   switch (reason) {
     case IpMode::kLoss:
@@ -78,22 +79,22 @@ bool BypassPolicy::overrules(IpMode::Reason reason) const {
     // slow link keeps it, because it has the longest queue and costs the thread little. Speed alone
     // does not overrule it either: it may be that of a download, while the uplink is full.
     case IpMode::kSaturated:
-      return aside_->cause == Cause::kLoad && smoothed_sent_ >= kBypass.lossy_rate_min;
+      return aside_->cause == Cause::kLoad && smoothed_sent_ >= kStepAside.lossy_rate_min;
     case IpMode::kHubRate: break;  // known, and not a prediction
   }
   return false;
 }
 
-double BypassPolicy::offloaded_rate(Instant now) const {
+double StepAsidePolicy::offloaded_rate(Instant now) const {
   if (!aside_ || aside_->cause != Cause::kLoad) return 0;
-  return now - sustained_.updated_at() < 2 * kBypass.speed_interval ? sustained_.rate : 0;
+  return now - sustained_.updated_at() < 2 * kStepAside.speed_interval ? sustained_.rate : 0;
 }
 
-void BypassPolicy::measure(Instant now, const Sample& sample) {
+void StepAsidePolicy::measure(Instant now, const Sample& sample) {
   sent_.update(now, sample.ip_bytes);
-  smoothed_sent_ = std::lerp(smoothed_sent_, sent_.rate, kBypass.rate_gain);
+  smoothed_sent_ = std::lerp(smoothed_sent_, sent_.rate, kStepAside.rate_gain);
   // The receiving end of a fast transfer counts as fast too, for its TCP ACKs.
-  if (now - sustained_.updated_at() >= kBypass.speed_interval) {
+  if (now - sustained_.updated_at() >= kStepAside.speed_interval) {
     sustained_.update(now, sample.total_bytes);
     is_fast_ = sustained_.rate > (is_fast_ ? kFastRate : kFastEntryRate);
   }
@@ -101,12 +102,12 @@ void BypassPolicy::measure(Instant now, const Sample& sample) {
   if (!sample.is_managed && sent_.rate > kFastEntryRate) is_fast_ = true;
 }
 
-BypassPolicy::Change BypassPolicy::consider_stepping_aside(Instant now, const Sample& sample,
-                                                           ControlLoad& load) {
+StepAsidePolicy::Change StepAsidePolicy::consider_stepping_aside(Instant now, const Sample& sample,
+                                                                 ControlLoad& load) {
   if (!sample.is_managed) return is_fast_ ? step_aside(now, Cause::kSpeed) : Change::kNone;
   // One loss per second is enough to slow a fast CUBIC transfer, and leaves gaps of several
   // seconds.
-  const Nanoseconds memory = sample.is_repairing ? kTunables.meter.window : kBypass.loss_memory;
+  const Nanoseconds memory = sample.is_repairing ? kTunables.meter.window : kStepAside.loss_memory;
   const bool is_losing = now - sample.last_loss < memory;
   const bool may_retry = now >= retry_at_;
   if (is_fast_ && !is_losing && may_retry) return step_aside(now, Cause::kSpeed);
@@ -118,40 +119,41 @@ BypassPolicy::Change BypassPolicy::consider_stepping_aside(Instant now, const Sa
   }
   // Only a trial can show whether the traffic needs its losses repaired. A fast transfer is spared
   // that: if it is CUBIC, it would lose a window that takes tens of seconds to regrow.
-  if (is_fast_ || smoothed_sent_ < kBypass.lossy_rate_min) return Change::kNone;
+  if (is_fast_ || smoothed_sent_ < kStepAside.lossy_rate_min) return Change::kNone;
   return may_retry && load.admit_trial(now) ? start_trial(now) : Change::kNone;
 }
 
 // Without loss, the managed rate is no measure of what repair is worth: the transfer may have only
 // just begun. If loss appears later, the traffic therefore has to be fast to do without repair.
-BypassPolicy::Change BypassPolicy::step_aside(Instant now, Cause cause) {
+StepAsidePolicy::Change StepAsidePolicy::step_aside(Instant now, Cause cause) {
   aside_ = Aside{.cause = cause, .since = now, .last_kept_up = now, .rate_min = kFastRate};
   return Change::kStepAside;
 }
 
-BypassPolicy::Change BypassPolicy::start_trial(Instant now) {
+StepAsidePolicy::Change StepAsidePolicy::start_trial(Instant now) {
   step_aside(now, Cause::kLoad);
   aside_->is_trial = true;
   aside_->rate_min =
-      std::clamp(kBypass.kept_ratio * smoothed_sent_, kBypass.lossy_rate_min, kFastRate);
+      std::clamp(kStepAside.kept_ratio * smoothed_sent_, kStepAside.lossy_rate_min, kFastRate);
   return Change::kStepAside;
 }
 
 // CUBIC leaves the managed path with a window of up to three bandwidth-delay products, and keeps up
 // until several losses have reduced it. How long that takes depends on the rate and the loss.
-void BypassPolicy::on_kept_up(Instant now, ControlLoad& load) {
+void StepAsidePolicy::on_kept_up(Instant now, ControlLoad& load) {
   aside_->last_kept_up = now;
   const Nanoseconds age = now - aside_->since;
-  if (age >= kBypass.hold_time) failures_ = 0;
-  const bool is_proven = aside_->loss_reports >= kBypass.trial_reports || age >= kBypass.trial_time;
+  if (age >= kStepAside.hold_time) failures_ = 0;
+  const bool is_proven =
+      aside_->loss_reports >= kStepAside.trial_reports || age >= kStepAside.trial_time;
   if (is_proven && std::exchange(aside_->is_trial, false)) load.on_trial_passed(now);
 }
 
-BypassPolicy::Change BypassPolicy::review(Instant now, const Sample& sample, Nanoseconds interval,
-                                          ControlLoad& load) {
+StepAsidePolicy::Change StepAsidePolicy::review(Instant now, const Sample& sample,
+                                                Nanoseconds interval, ControlLoad& load) {
   if (sent_.rate >= aside_->rate_min) on_kept_up(now, load);
   // BBR slows down for 200 ms and a round trip or two when it measures the RTT.
-  const Nanoseconds grace = kBypass.slow_time + 2 * sample.rtt;
+  const Nanoseconds grace = kStepAside.slow_time + 2 * sample.rtt;
   const bool is_slow = now - aside_->last_kept_up >= grace;
   if (is_slow && aside_->is_trial) {
     load.on_trial_failed(now);
@@ -161,7 +163,7 @@ BypassPolicy::Change BypassPolicy::review(Instant now, const Sample& sample, Nan
   // Samples are taken when packets arrive. A long interval therefore means that the transfer has
   // ended, which says nothing against the next one.
   const double rate = interval < grace ? sent_.rate : 0;
-  const bool has_loss = sample.loss_reported_at + kBypass.loss_memory > aside_->last_kept_up;
+  const bool has_loss = sample.loss_reported_at + kStepAside.loss_memory > aside_->last_kept_up;
   if (is_slow && has_loss) {
     is_fast_ = false;
     return rate < kTunables.mode.saturation_rate_min ? resume() : return_to_repair(now);
@@ -171,24 +173,24 @@ BypassPolicy::Change BypassPolicy::review(Instant now, const Sample& sample, Nan
   if (aside_->cause == Cause::kLoad) return load.is_relieved(now) ? Change::kNone : resume();
   // A transfer can be fast only while it is managed, although its losses are too rare for a report.
   // It would then switch every few seconds.
-  if (rate >= kBypass.lossy_rate_min) back_off(now);
+  if (rate >= kStepAside.lossy_rate_min) back_off(now);
   return resume();
 }
 
-BypassPolicy::Change BypassPolicy::resume() {
+StepAsidePolicy::Change StepAsidePolicy::resume() {
   aside_.reset();
   return Change::kResume;
 }
 
-BypassPolicy::Change BypassPolicy::return_to_repair(Instant now) {
+StepAsidePolicy::Change StepAsidePolicy::return_to_repair(Instant now) {
   aside_.reset();
   back_off(now);
   return Change::kRepair;
 }
 
-void BypassPolicy::back_off(Instant now) {
-  retry_at_ = now + kBypass.retry_delays[failures_];
-  if (failures_ + 1u < kBypass.retry_delays.size()) ++failures_;
+void StepAsidePolicy::back_off(Instant now) {
+  retry_at_ = now + kStepAside.retry_delays[failures_];
+  if (failures_ + 1u < kStepAside.retry_delays.size()) ++failures_;
 }
 
 }  // namespace ginnel::node
