@@ -36,7 +36,7 @@ bool needs_no_handler(const std::vector<std::string>& args) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  ginnel::gateway::run_stack_if_requested(argc, argv);
+  ginnel::tcp_switch::run_stack_if_requested(argc, argv);
   ginnel::cli::open_missing_descriptors();
   const std::vector<std::string> args(argv + 1, argv + argc);
   signal(SIGPIPE, SIG_IGN);

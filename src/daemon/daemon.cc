@@ -90,7 +90,7 @@ Daemon::~Daemon() {
   // Destroy these servers first, because their threads post to the event loop.
   web_ui_.reset();
   control_.reset();
-  if (gateway_) gateway_->stop();
+  if (tcp_switch_) tcp_switch_->stop();
 }
 
 Result<void, Error> Daemon::open() {
@@ -113,11 +113,11 @@ Result<void, Error> Daemon::open() {
   admin_.emplace(engine_);
   overlay_dns_.open_relay([this] { return next_call_id(); });
   if (auto done = open_tun(); !done) return done;
-  if (auto done = open_gateway(); !done) return done;
-  const io::Tun* const device = tun_ ? &tun_->device() : gateway_->stack_device();
+  if (auto done = open_tcp_switch(); !done) return done;
+  const io::Tun* const device = tun_ ? &tun_->device() : tcp_switch_->stack_device();
   const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
   auto plane = ForwardingPlane::start(engine_.node(), engine_.sockets(), device, families,
-                                      gateway_->diverter());
+                                      tcp_switch_->diverter());
   if (!plane) return Fail(plane.error());
   (*plane)->on_device_gone([this] { on_tun_deleted(); });
   if (auto done = engine_.start_forwarding(*std::move(plane)); !done) return done;
@@ -127,8 +127,8 @@ Result<void, Error> Daemon::open() {
   open_routes();
   if (auto done = activate_tun(); !done) return done;
   names_changed();
-  ports_.emplace(*gateway_, socket_path_);
-  update_gateway();
+  ports_.emplace(*tcp_switch_, socket_path_);
+  update_tcp_switch();
   next_health_report_ = io::now() + kHealthInterval;
   traffic_alarm_ = loop().add_alarm([this] { sample_traffic(); });
   sample_traffic();
@@ -188,7 +188,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   if (!plan) return plan;
   set_log_level(config().log.level);
   web_ui_->configure();
-  update_gateway();
+  update_tcp_switch();
   update_network();
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
@@ -257,7 +257,7 @@ Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   return {};
 }
 
-Result<void, Error> Daemon::open_gateway() {
+Result<void, Error> Daemon::open_tcp_switch() {
   const auto look_up = [this](const std::string& host, const auto& done) {
     after_lookup({{proxy_peer(overlay_dns_, host)}},
                  [=, this] { done(look_up_proxy_name(node(), overlay_dns_, host)); });
@@ -277,14 +277,14 @@ Result<void, Error> Daemon::open_gateway() {
     spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
   };
   port_streams_ = std::make_unique<PortStreams>(*this);
-  auto started = gateway::Gateway::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
-                                          open_stream, is_member, send_packet, log_failure});
+  auto started = tcp_switch::TcpSwitch::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
+                                               open_stream, is_member, send_packet, log_failure});
   if (!started) return Fail(started.error());
-  gateway_ = *std::move(started);
+  tcp_switch_ = *std::move(started);
   return {};
 }
 
-void Daemon::update_gateway() {
+void Daemon::update_tcp_switch() {
   if (!ports_) return;  // still starting
   ports_->update(config(), node().self().addresses);
   // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
@@ -298,7 +298,7 @@ void Daemon::update_network() {
 
 void Daemon::apply_policy() {
   update_network();
-  if (is_userspace()) update_gateway();
+  if (is_userspace()) update_tcp_switch();
   names_changed();
 }
 
@@ -365,7 +365,8 @@ void Daemon::open_routes() {
   network_reconciler_->flush();
 }
 
-// The forwarding threads, the gateway and DNS all refer to the device, so everything starts again.
+// The forwarding threads, the TCP switch and DNS all refer to the device, so everything starts
+// again.
 void Daemon::on_tun_deleted() {
   if (!tun_ || exit_) return;
   spdlog::warn("restarting, because the TUN device was deleted [{}]", kHostChanged);
@@ -375,7 +376,7 @@ void Daemon::on_tun_deleted() {
 
 // Servers can bind to the node's new address only once the device has it.
 void Daemon::on_tun_addresses() {
-  update_gateway();
+  update_tcp_switch();
   overlay_dns_.update(tun_addresses());
   if (!names_) return;
   names_.reset();
@@ -418,7 +419,7 @@ NftCounters Daemon::sample_firewall_drops() {
 const DropLog& Daemon::sample_drops() {
   DropCounts counts = engine_drops(engine_);
   for (const auto& [reason, count] : sample_firewall_drops()) counts[reason] += count;
-  for (const auto& [reason, count] : gateway_->drops()) counts[std::string(reason)] = count;
+  for (const auto& [reason, count] : tcp_switch_->drops()) counts[std::string(reason)] = count;
   if (control_) counts["local_api_limit"] = control_->drops();
   if (web_ui_) counts["http_limit"] = web_ui_->drops();
   const auto add_dns = [&](const DnsServer& server) {
@@ -454,7 +455,7 @@ void Daemon::handle(const node::Event& event) {
       if (names_) names_->set_own_name(node().self().name);
       names_changed();
       if (routes_) routes_->update();
-      update_gateway();
+      update_tcp_switch();
     }
     if (const auto* changed = std::get_if<node::PeerChanged>(&event)) {
       publish_name(changed->id);

@@ -77,7 +77,7 @@ class Daemon {
   // Whether the userspace stack replaces the TUN device, on this node and on another.
   bool is_userspace() const { return !tun_; }
   bool is_userspace_peer(const Id& peer) const;
-  gateway::Gateway& tcp_gateway() { return *gateway_; }
+  tcp_switch::TcpSwitch& tcp_switch() { return *tcp_switch_; }
   // Null without a TUN device.
   const NetworkPlanner* routes() const { return routes_.get(); }
   const KillSwitch& kill_switch() const { return reported_kill_switch_; }
@@ -113,8 +113,8 @@ class Daemon {
   Result<void, Error> open_tun();
   Result<void, Error> on_tun_unavailable(Error error);
   void on_tun_deleted();
-  Result<void, Error> open_gateway();
-  void update_gateway();
+  Result<void, Error> open_tcp_switch();
+  void update_tcp_switch();
   void apply_policy();
   void update_network();
   void on_tun_addresses();
@@ -162,8 +162,8 @@ class Daemon {
   StatusTag disk_tag_ = StatusTag::disk_full();
   StatusTag tun_tag_ = StatusTag::no_tun();
   TrafficRates rates_;
-  std::unique_ptr<TunLink> tun_;               // must outlive the engine's threads
-  std::unique_ptr<gateway::Gateway> gateway_;  // likewise
+  std::unique_ptr<TunLink> tun_;                       // must outlive the engine's threads
+  std::unique_ptr<tcp_switch::TcpSwitch> tcp_switch_;  // likewise
   runtime::Engine engine_;
   io::Alarm traffic_alarm_;
   io::Alarm memory_alarm_;

@@ -6,9 +6,9 @@
 namespace ginnel::etcd {
 namespace {
 
-class ReplayGateway final : public Gateway {
+class ReplayTransport final : public Transport {
  public:
-  explicit ReplayGateway(std::string_view body) : body_(body) {}
+  explicit ReplayTransport(std::string_view body) : body_(body) {}
   Result<std::string, Error> call(const Request&) override { return std::string(body_); }
   Result<void, Error> stream(const Request&, Nanoseconds, const LineHandler& handler) override {
     handler(body_);
@@ -20,8 +20,8 @@ class ReplayGateway final : public Gateway {
 };
 
 void fuzz_storage(std::string_view body) {
-  std::unique_ptr<Gateway> gateway = std::make_unique<ReplayGateway>(body);
-  Storage storage(std::move(gateway), "", Storage::Reads::kLatest);
+  std::unique_ptr<Transport> transport = std::make_unique<ReplayTransport>(body);
+  Storage storage(std::move(transport), "", Storage::Reads::kLatest);
   if (const auto view = storage.read({{"a"}, kv::Range{kv::kDataBegin, kv::kDataEnd}, 2}))
     GINNEL_ASSERT(view->found.size() == 1 && view->page.size() <= 2 &&
                   (!view->has_more || !view->page.empty()));

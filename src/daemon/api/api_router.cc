@@ -8,7 +8,7 @@
 #include "daemon/api/traffic_report.h"
 #include "daemon/api/wait_reason.h"
 #include "daemon/daemon.h"
-#include "daemon/tcp_switch/gateway.h"
+#include "daemon/tcp_switch/tcp_switch.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "local_api/admin/calls.h"
@@ -382,8 +382,8 @@ void ApiRouter::connect(const doc::ConnectRequest& request, const Responder& res
   constexpr std::size_t kHostBytesMax = 255;
   if (request.host.empty() || request.host.size() > kHostBytesMax || request.port == 0)
     return responder.fail(local_api::malformed_request_error());
-  const gateway::Target target{request.host, request.port};
-  responder.upgrade([&tunnel = daemon_.tcp_gateway(), target](io::Fd socket) {
+  const tcp_switch::Target target{request.host, request.port};
+  responder.upgrade([&tunnel = daemon_.tcp_switch(), target](io::Fd socket) {
     tunnel.connect(std::move(socket), target, connect_response);
   });
 }

@@ -5,10 +5,10 @@ ginnel_module(etcd_campaign COLD
 
 if(GINNEL_WITH_ETCD)
   ginnel_module(etcd_client COLD
-    SOURCES client.cc gateway.cc
+    SOURCES client.cc transport.cc
     DEPS ginnel_etcd_campaign ginnel_io PkgConfig::GINNEL_CURL)
 else()
   ginnel_module(etcd_client COLD
-    SOURCES client.cc gateway_disabled.cc
+    SOURCES client.cc transport_disabled.cc
     DEPS ginnel_etcd_campaign ginnel_io)
 endif()

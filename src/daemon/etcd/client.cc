@@ -13,12 +13,12 @@ constexpr Nanoseconds kRejectionBackoff = 1s;
 
 }  // namespace
 
-Client::Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Gateway> gateway,
+Client::Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Transport> transport,
                Handler handler)
     : loop_(loop),
       alarm_(loop.add_alarm([this] { start_call(); })),
       campaign_(std::move(campaign)),
-      gateway_(std::move(gateway)),
+      transport_(std::move(transport)),
       handler_(std::move(handler)),
       worker_(io::thread_without_signals([this] { run_worker(); })) {
   schedule();
@@ -63,7 +63,7 @@ void Client::run_worker() {
     const auto request = std::exchange(request_, {});
     lock.unlock();
     if (!request) return;
-    loop_.post_unbounded([this, response = gateway_->call(*request)] { finish_call(response); });
+    loop_.post_unbounded([this, response = transport_->call(*request)] { finish_call(response); });
   }
 }
 

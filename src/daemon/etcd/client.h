@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "daemon/etcd/campaign.h"
-#include "daemon/etcd/gateway.h"
+#include "daemon/etcd/transport.h"
 #include "io/event_loop.h"
 
 namespace ginnel::etcd {
@@ -16,7 +16,8 @@ class Client {
  public:
   using Handler = std::function<void(const Result<Observation, Error>&)>;
 
-  Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Gateway> gateway, Handler handler);
+  Client(io::EventLoop& loop, Campaign campaign, std::unique_ptr<Transport> transport,
+         Handler handler);
   /// Waits for the call in progress, and resigns if this hub is Master.
   ~Client();
   Client(const Client&) = delete;
@@ -35,7 +36,7 @@ class Client {
   io::EventLoop& loop_;
   const io::Alarm alarm_;
   Campaign campaign_;
-  const std::unique_ptr<Gateway> gateway_;  // used by the worker
+  const std::unique_ptr<Transport> transport_;  // used by the worker
   const Handler handler_;
   bool is_calling_ = false;
   Instant paused_until_;

@@ -15,7 +15,7 @@ constexpr std::size_t kEtcdPrefixDigits = 16;
 constexpr Nanoseconds kStoreRequestTimeout = 2s;
 constexpr Nanoseconds kSnapshotRequestTimeout = 10s;
 
-etcd::Gateway::Options gateway_options(const runtime::ConfigFile& file) {
+etcd::Transport::Options transport_options(const runtime::ConfigFile& file) {
   const config::Config::Etcd& settings = file.loaded.config.hub->etcd;
   const auto path = [&](const std::string& name) {
     return name.empty() ? name : runtime::resolve_config_path(file, name).string();
@@ -33,13 +33,13 @@ std::string network_prefix(const crypto::NetworkPublic& network) {
   return "ginnel/" + network.hex().substr(0, kEtcdPrefixDigits) + "/";
 }
 
-std::unique_ptr<kv::Storage> open_etcd_storage(etcd::Gateway::Options options,
+std::unique_ptr<kv::Storage> open_etcd_storage(etcd::Transport::Options options,
                                                const crypto::NetworkPublic& network,
                                                const kv::StoreAddress& store,
                                                etcd::Storage::Reads reads) {
   options.timeout =
       reads == etcd::Storage::Reads::kLatest ? kStoreRequestTimeout : kSnapshotRequestTimeout;
-  return std::make_unique<etcd::Storage>(etcd::Gateway::open(std::move(options)),
+  return std::make_unique<etcd::Storage>(etcd::Transport::open(std::move(options)),
                                          network_prefix(network) + kv::storage_name(store) + "/",
                                          reads);
 }
@@ -50,24 +50,25 @@ std::unique_ptr<kv::Storage> open_etcd_snapshot(const runtime::ConfigFile& file,
                                                 const crypto::NetworkPublic& network,
                                                 const records::StoreAddress& store) {
   if (!file.loaded.config.hub || file.loaded.config.hub->etcd.urls.empty()) return nullptr;
-  return open_etcd_storage(gateway_options(file), network, store, etcd::Storage::Reads::kSnapshot);
+  return open_etcd_storage(transport_options(file), network, store,
+                           etcd::Storage::Reads::kSnapshot);
 }
 
 Result<void, Error> EtcdBackend::open() {
   if (!engine_.config().hub || engine_.config().hub->etcd.urls.empty()) return {};
-  const etcd::Gateway::Options options = gateway_options(engine_.startup_state().config);
-  auto gateway = etcd::Gateway::open(options);
-  if (!gateway) return Fail(gateway.error());
+  const etcd::Transport::Options options = transport_options(engine_.startup_state().config);
+  auto transport = etcd::Transport::open(options);
+  if (!transport) return Fail(transport.error());
   if (kv::Driver* driver = engine_.kv_driver()) {
     driver->enable_etcd([options, network = engine_.node().authority().network()](
                             const kv::StoreAddress& store, const std::atomic<bool>& is_stopping) {
-      etcd::Gateway::Options cancelable = options;
+      etcd::Transport::Options cancelable = options;
       cancelable.is_canceled = &is_stopping;
       return open_etcd_storage(std::move(cancelable), network, store,
                                etcd::Storage::Reads::kLatest);
     });
   }
-  client_.emplace(engine_.loop(), make_campaign(), *std::move(gateway),
+  client_.emplace(engine_.loop(), make_campaign(), *std::move(transport),
                   [this](const Result<etcd::Observation, Error>& seen) {
                     if (seen) {
                       handle_observation(*seen);

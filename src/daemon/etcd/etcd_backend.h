@@ -18,7 +18,7 @@ class EtcdBackend {
  public:
   explicit EtcdBackend(runtime::Engine& engine) : engine_(engine) {}
 
-  /// Does nothing unless hub.etcd is set. Errors: those of etcd::Gateway::open.
+  /// Does nothing unless hub.etcd is set. Errors: those of etcd::Transport::open.
   Result<void, Error> open();
   void handle(const node::ConfirmationNeeded& needed);
 

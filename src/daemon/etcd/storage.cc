@@ -17,7 +17,8 @@ kv::Response unexpected(Status status, std::string_view body) {
 }  // namespace
 
 Result<std::string, Error> Storage::call(const json& transaction) {
-  return gateway_ ? (*gateway_)->call({"/v3/kv/txn", dump(transaction)}) : Fail(gateway_.error());
+  return transport_ ? (*transport_)->call({"/v3/kv/txn", dump(transaction)})
+                    : Fail(transport_.error());
 }
 
 json Storage::to_json(const kv::Range& range) const {
@@ -135,7 +136,7 @@ std::optional<kv::Entries> Storage::parse_events(const json& events,
 }
 
 Result<void, kv::Response> Storage::watch(std::uint64_t sequence, const Observer& observer) {
-  if (!gateway_) return Fail(kv::failure(Status::kUnavailable, gateway_.error().text));
+  if (!transport_) return Fail(kv::failure(Status::kUnavailable, transport_.error().text));
   json request = to_json(kv::Range{kv::kDataBegin, kv::Range::of(kv::kDataEnd).end});
   // The revision of an idle store may have been compacted.
   request["start_revision"] =
@@ -155,8 +156,9 @@ Result<void, kv::Response> Storage::watch(std::uint64_t sequence, const Observer
     }
     return out.has_value();
   };
-  const auto ended = (*gateway_)->stream({"/v3/watch", dump({{"create_request", request}})},
-                                         kWatchDuration, handle_line);
+  const auto ended =
+      (*transport_)
+          ->stream({"/v3/watch", dump({{"create_request", request}})}, kWatchDuration, handle_line);
   if (!ended && ended.error().code == Errc::kTooLarge) return Fail(kv::failure(Status::kGap));
   return out;
 }

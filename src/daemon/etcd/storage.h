@@ -4,7 +4,7 @@
 #pragma once
 #include <nlohmann/json_fwd.hpp>
 
-#include "daemon/etcd/gateway.h"
+#include "daemon/etcd/transport.h"
 #include "proto/kv/storage.h"
 
 namespace ginnel::etcd {
@@ -13,9 +13,9 @@ class Storage final : public kv::Storage {
  public:
   enum class Reads : std::uint8_t { kLatest, kSnapshot };
 
-  // If `gateway` is an error, every call reports it.
-  Storage(Result<std::unique_ptr<Gateway>, Error> gateway, std::string prefix, Reads reads)
-      : gateway_(std::move(gateway)), prefix_(std::move(prefix)), reads_(reads) {}
+  // If `transport` is an error, every call reports it.
+  Storage(Result<std::unique_ptr<Transport>, Error> transport, std::string prefix, Reads reads)
+      : transport_(std::move(transport)), prefix_(std::move(prefix)), reads_(reads) {}
 
   Result<View, kv::Response> read(const Query& query) override;
   Result<std::uint64_t, kv::Response> commit(const Transaction& transaction) override;
@@ -35,7 +35,7 @@ class Storage final : public kv::Storage {
   std::optional<kv::Entries> parse_events(const nlohmann::json& events,
                                           std::uint64_t& sequence) const;
 
-  const Result<std::unique_ptr<Gateway>, Error> gateway_;
+  const Result<std::unique_ptr<Transport>, Error> transport_;
   const std::string prefix_;
   const Reads reads_;
   std::size_t range_rows_ = 128;

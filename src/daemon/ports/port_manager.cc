@@ -7,17 +7,17 @@
 
 namespace ginnel::daemon {
 
-PortManager::PortManager(gateway::Gateway& gateway, std::filesystem::path socket)
-    : gateway_(gateway), socket_(std::move(socket)) {}
+PortManager::PortManager(tcp_switch::TcpSwitch& tcp_switch, std::filesystem::path socket)
+    : tcp_switch_(tcp_switch), socket_(std::move(socket)) {}
 
 PortManager::~PortManager() = default;
 
 void PortManager::update(const config::Config& config, const std::vector<Address>& addresses) {
   problems_.clear();
   release_unused_ports(config);
-  gateway::Gateway::Settings settings{.addresses = addresses, .served = config.ports.serve};
+  tcp_switch::TcpSwitch::Settings settings{.addresses = addresses, .served = config.ports.serve};
   if (config.proxy.listen) settings.proxy = listen("proxy.listen", *config.proxy.listen);
-  gateway_.configure(std::move(settings));
+  tcp_switch_.configure(std::move(settings));
   update_forwarding(config.ports);
 }
 

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "config/config.h"
-#include "daemon/tcp_switch/gateway.h"
+#include "daemon/tcp_switch/tcp_switch.h"
 
 namespace ginnel::daemon {
 
@@ -14,7 +14,7 @@ class PortForwarding;
 class PortManager {
  public:
   // `socket` is the daemon's control socket, which must be closed before this object is destroyed.
-  PortManager(gateway::Gateway& gateway, std::filesystem::path socket);
+  PortManager(tcp_switch::TcpSwitch& tcp_switch, std::filesystem::path socket);
   ~PortManager();
 
   // Call when the configuration or the node's addresses change.
@@ -28,7 +28,7 @@ class PortManager {
   void update_forwarding(const config::Config::Ports& ports);
   void report(const std::string& key, const Error& error);
 
-  gateway::Gateway& gateway_;
+  tcp_switch::TcpSwitch& tcp_switch_;
   const std::filesystem::path socket_;
   // Shared with the serving threads.
   std::map<Endpoint, std::shared_ptr<io::TcpListener>> listeners_;

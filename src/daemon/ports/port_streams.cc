@@ -11,8 +11,8 @@
 namespace ginnel::daemon {
 namespace {
 
-using gateway::StreamPipe;
-using Status = gateway::Connection::Status;
+using tcp_switch::StreamPipe;
+using Status = tcp_switch::Connection::Status;
 using wire::PortStatus;
 
 Address address_of(const node::PeerRecord& node, bool is_v4) {
@@ -40,7 +40,7 @@ int errno_of(PortStatus status) {
     case PortStatus::kNoListener:
     case PortStatus::kNotServed: return ECONNREFUSED;
     case PortStatus::kNotAllowed: return EACCES;
-    case PortStatus::kTooMany: return gateway::kNoStream;
+    case PortStatus::kTooMany: return tcp_switch::kNoStream;
     case PortStatus::kUnreachable: break;
   }
   return EHOSTUNREACH;
@@ -51,7 +51,7 @@ int errno_of(const Error& open_error) {
     case Errc::kDenied: return EACCES;
     case Errc::kNotServed: return ECONNREFUSED;
     case Errc::kTimeout: return ETIMEDOUT;
-    default: return gateway::kNoStream;
+    default: return tcp_switch::kNoStream;
   }
 }
 
@@ -86,12 +86,12 @@ bool PortStreams::owns_addresses(const Entry& entry) const {
 
 void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
   const node::Peer* const peer = daemon_.node().directory().find_address(to.address);
-  // With a TUN device, packets are no alternative, and the gateway has its own limit.
+  // With a TUN device, packets are no alternative, and the TCP switch has its own limit.
   const bool is_counted = daemon_.is_userspace();
   // Only the packet filter knows that an exit node's resolver needs no rule.
   if (!peer || (is_counted && (to.port == kOverlayDnsPort ||
                                !has_capacity(Pool::kPeers, peer->record.id, to.port))))
-    return pipe->fail(gateway::kNoStream);
+    return pipe->fail(tcp_switch::kNoStream);
   const Id id = peer->record.id;
   const std::uint64_t call = daemon_.next_call_id();
   opening_[call] = {std::move(pipe),
@@ -102,13 +102,13 @@ void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
                     id,
                     to.port};
   streams_.open(io::now(), call, id.text(), wire::PortChannel::to_address(to).text(),
-                gateway::Dialer::kAttemptTimeout);
+                tcp_switch::Dialer::kAttemptTimeout);
   opening_.at(call).pipe->control.waker = [this, call] { offer_early_data(call); };
   offer_early_data(call);
 }
 
-// Only a client whose TCP connection the gateway has already accepted writes this early. One of the
-// proxy waits for its reply.
+// Only a client whose TCP connection the TCP switch has already accepted writes this early. One of
+// the proxy waits for its reply.
 void PortStreams::offer_early_data(std::uint64_t call) {
   const auto found = opening_.find(call);
   if (found == opening_.end()) return;
@@ -120,7 +120,7 @@ void PortStreams::offer_early_data(std::uint64_t call) {
   entry.offered_bytes += data.size();
 }
 
-// The gateway limits the number of these streams, since each has one of its sessions.
+// The TCP switch limits the number of these streams, since each has one of its sessions.
 void PortStreams::open_published(const Address& source, const Endpoint& to,
                                  std::shared_ptr<StreamPipe> pipe) {
   const auto caller = node_at(source);
@@ -132,7 +132,7 @@ void PortStreams::open_published(const Address& source, const Endpoint& to,
 
 bool PortStreams::handle(const node::Event& event) {
   if (std::holds_alternative<node::PortsChanged>(event)) {
-    daemon_.tcp_gateway().set_published(streams_.take_address_ports());
+    daemon_.tcp_switch().set_published(streams_.take_address_ports());
     return true;
   }
   if (const auto* readable = std::get_if<node::StreamReadable>(&event))
@@ -183,7 +183,7 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
     entry.pool = Pool::kPeers;
     entry.remote = id.peer;
     entry.port = channel->port;
-    entry.pipe = daemon_.tcp_gateway().accept_stream(
+    entry.pipe = daemon_.tcp_switch().accept_stream(
         {entry.own_address.text(), channel->port, entry.peer_address}, format_status);
     add(id, std::move(entry));
   }
@@ -195,7 +195,7 @@ void PortStreams::connect_for_program(const node::StreamId& id, const Id& host,
                                       std::uint16_t port) {
   if (!has_capacity(Pool::kPrograms, host, port))
     return streams_.reject(id, wire::StreamReset::Code::kRejected);
-  add(id, {.pipe = daemon_.tcp_gateway().accept_stream({host.text(), port}, format_status),
+  add(id, {.pipe = daemon_.tcp_switch().accept_stream({host.text(), port}, format_status),
            .peer = id.peer,
            .pool = Pool::kPrograms,
            .remote = host,
@@ -203,7 +203,7 @@ void PortStreams::connect_for_program(const node::StreamId& id, const Id& host,
 }
 
 bool PortStreams::has_capacity(Pool pool, const Id& remote, std::uint16_t port) const {
-  gateway::ConnectionCount count;
+  tcp_switch::ConnectionCount count;
   const auto count_entries = [&](const auto& entries) {
     for (const auto& [key, entry] : entries) {
       if (entry.pool == pool) count.add(entry.remote == remote, entry.port == port);
@@ -211,7 +211,7 @@ bool PortStreams::has_capacity(Pool pool, const Id& remote, std::uint16_t port) 
   };
   count_entries(opening_);
   count_entries(entries_);
-  constexpr std::size_t kProgramsMax = gateway::Gateway::kOutboundMax;
+  constexpr std::size_t kProgramsMax = tcp_switch::TcpSwitch::kOutboundMax;
   return pool == Pool::kPrograms ? count.admits(kProgramsMax, kProgramsMax)
                                  : count.admits(kStreamsMax, kStreamsPerPeerMax);
 }
@@ -240,7 +240,7 @@ bool PortStreams::advance(const node::StreamId& id) {
         is_connected && state.to_peer.has_ended() && !entry.is_finished && state.error == 0;
     return state.is_abandoned && !is_flushing;
   });
-  entry.pipe->wake(entry.pipe->gateway);
+  entry.pipe->wake(entry.pipe->tcp_switch);
   if (is_done) {
     entry.pipe->control.waker = nullptr;
     streams_.release(id);

@@ -1,4 +1,4 @@
-// Connects the gateway to the node's streams, for ports of other members and for the published
+// Connects the TCP switch to the node's streams, for ports of other members and for the published
 // ports of this node. The node applies the access rules to them, and this class validates their
 // addresses as the dataplane would. See docs/design/ports.md. Event loop thread only.
 #pragma once
@@ -20,21 +20,21 @@ class PortStreams {
   PortStreams(const PortStreams&) = delete;
 
   // Connects `pipe` to `to`, or fails it.
-  void open(const Endpoint& to, std::shared_ptr<gateway::StreamPipe> pipe);
+  void open(const Endpoint& to, std::shared_ptr<tcp_switch::StreamPipe> pipe);
   // Likewise for a connection from `source` to a published port of this node.
   void open_published(const Address& source, const Endpoint& to,
-                      std::shared_ptr<gateway::StreamPipe> pipe);
+                      std::shared_ptr<tcp_switch::StreamPipe> pipe);
   // Returns the node that holds the address, which may be this one.
   std::optional<Id> node_at(const Address& address) const;
   // Returns true if the event was consumed.
   bool handle(const node::Event& event);
 
  private:
-  // The connections that share a limit. The gateway limits the others.
+  // The connections that share a limit. The TCP switch limits the others.
   enum class Pool : std::uint8_t { kNone, kPeers, kPrograms };
-  using State = gateway::StreamPipe::State;
+  using State = tcp_switch::StreamPipe::State;
   struct Entry {
-    std::shared_ptr<gateway::StreamPipe> pipe;
+    std::shared_ptr<tcp_switch::StreamPipe> pipe;
     Id peer;
     Address own_address{}, peer_address{};  // unset for a local stream
     Pool pool = Pool::kNone;

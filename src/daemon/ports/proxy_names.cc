@@ -34,12 +34,12 @@ std::string proxy_peer(const OverlayDns& overlay_dns, const std::string& host) {
   return names.missing_member(names.full_name(wire::canonical_dns_name(host))).value_or("");
 }
 
-gateway::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
-                                     const std::string& host) {
+tcp_switch::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
+                                        const std::string& host) {
   if (const auto id = Id::parse(host)) return {.addresses = member_addresses(node, *id)};
   const NameTable& names = overlay_dns.names();
   const std::string name = wire::canonical_dns_name(host);
-  gateway::NameInfo out{.addresses = names.addresses(name)};
+  tcp_switch::NameInfo out{.addresses = names.addresses(name)};
   if (!out.addresses.empty() || name.find('.') == name.npos || names.lookup(name)) return out;
   out.resolvers = names.split_resolvers(name);
   if (out.resolvers.empty()) return {.resolvers = exit_node_resolvers(node)};

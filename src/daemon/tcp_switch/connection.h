@@ -1,11 +1,11 @@
-// The gateway's connections are those of the bridge.
+// The TCP switch's connections are those of the bridge.
 #pragma once
 #include "bridge/connection.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 using bridge::Connection;
 using bridge::DialResult;
 using bridge::Waker;
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -1,8 +1,8 @@
-// Decides whether a pool of the gateway admits another connection.
+// Decides whether a pool of the TCP switch admits another connection.
 #pragma once
 #include <cstddef>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class ConnectionCount {
  public:
@@ -29,4 +29,4 @@ class ConnectionCount {
   std::size_t of_peer_on_port_ = 0;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 struct ConnectionLimits {
   /// The bound on each total. lwIP searches its connections linearly, and every tick visits all.
@@ -20,8 +20,8 @@ struct ConnectionLimits {
   constexpr std::size_t from_host_per_peer() const { return from_host / 2; }
 
   /// The defaults are the minimum. A stalled connection fills about 1 MiB of buffers in the stack,
-  /// the link and the gateway, so each total is an eighth of node::streams_for_memory(). An inbound
-  /// connection also needs a descriptor if it goes to a target of ports.serve.
+  /// the link and the TCP switch, so each total is an eighth of node::streams_for_memory(). An
+  /// inbound connection also needs a descriptor if it goes to a target of ports.serve.
   static constexpr ConnectionLimits derive(std::uint64_t memory_bytes,
                                            std::size_t spare_descriptors) {
     constexpr std::uint64_t kBytesPerConnection = 3 << 20;
@@ -34,4 +34,4 @@ struct ConnectionLimits {
   }
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -5,7 +5,7 @@
 #include "base/printable.h"
 #include "io/system_error.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 Dialer::Dialer(Overlay& overlay, Target target, Waker waker)
     : overlay_(overlay), target_(std::move(target)), waker_(std::move(waker)) {
@@ -110,4 +110,4 @@ Error Dialer::connect_error(int reason) const {
           context + io::errno_text(reason), "ginnel why " + host};
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

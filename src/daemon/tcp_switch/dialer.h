@@ -11,7 +11,7 @@
 #include "daemon/tcp_switch/dns_lookup.h"
 #include "daemon/tcp_switch/proxy_handshake.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 /// What the node knows about a name. Both lists are empty for an unknown name.
 struct NameInfo {
@@ -75,4 +75,4 @@ class Dialer {
   std::optional<Error> error_;  // of the first failed attempt
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -1,6 +1,6 @@
 #include "daemon/tcp_switch/dns_lookup.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 DnsLookup::State DnsLookup::advance(Connection& resolver) {
   const State state = exchange(resolver);
@@ -26,4 +26,4 @@ DnsLookup::State DnsLookup::exchange(Connection& resolver) {
   return State::kAnswered;
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

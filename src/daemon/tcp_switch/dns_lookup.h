@@ -4,7 +4,7 @@
 #include "daemon/dns/dns_framer.h"
 #include "daemon/tcp_switch/connection.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class DnsLookup {
  public:
@@ -27,4 +27,4 @@ class DnsLookup {
   std::vector<Address> addresses_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -1,4 +1,4 @@
-// Counts what the gateway discards. Thread-safe.
+// Counts what the TCP switch discards. Thread-safe.
 #pragma once
 #include <array>
 #include <atomic>
@@ -6,7 +6,7 @@
 #include <map>
 #include <string_view>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 enum class Drop : std::uint8_t {
   kUnsupported,   ///< A packet that the packet filter rejects.
@@ -41,4 +41,4 @@ class DropCounters {
   std::array<std::atomic<std::uint64_t>, kReasons> counts_{};
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

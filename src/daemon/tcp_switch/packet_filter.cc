@@ -2,7 +2,7 @@
 
 #include "base/reader.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 constexpr std::uint8_t kEndOfOptions = 0, kNoOperation = 1;  // RFC 9293 section 3.2
@@ -80,4 +80,4 @@ PacketKind classify(ConstBytes packet, const dataplane::IpPacket& ip,
   return parse_unreachable(reader.rest(), ip.is_v4, code == icmp.prohibited_code);
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

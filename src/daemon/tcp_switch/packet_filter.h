@@ -6,7 +6,7 @@
 
 #include "dataplane/ip_packet.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 struct Flow {
   std::uint16_t local_port = 0;
@@ -56,4 +56,4 @@ PacketKind classify(ConstBytes packet, const dataplane::IpPacket& ip, std::span<
 /// Returns false for addresses that cannot be at the other end of a tunnel, such as loopback.
 bool is_routable(const Address& address);
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

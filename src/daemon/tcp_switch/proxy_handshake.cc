@@ -4,7 +4,7 @@
 #include "base/reader.h"
 #include "proto/http/parser.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 constexpr char kSocks4 = 4, kSocks5 = 5;
@@ -115,4 +115,4 @@ std::string ProxyHandshake::response(const Result<void, Error>& outcome) const {
   return is_socks_ ? socks_response(reply) : http_failure(status, outcome.error().text);
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

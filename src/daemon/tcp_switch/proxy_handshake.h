@@ -9,7 +9,7 @@
 #include "base/address.h"
 #include "base/bytes.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 struct Target {
   std::string host;  ///< A name or an address.
@@ -42,4 +42,4 @@ class ProxyHandshake {
   std::optional<Target> target_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

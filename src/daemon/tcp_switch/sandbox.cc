@@ -18,7 +18,7 @@
 // The linker defines this as the program's ELF header. Both classes have e_machine at one offset.
 extern "C" const Elf32_Ehdr __ehdr_start;  // NOLINT
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // clang-format off
@@ -82,4 +82,4 @@ Result<void, Error> enter_sandbox() {
   return {};
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

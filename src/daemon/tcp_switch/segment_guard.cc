@@ -2,7 +2,7 @@
 
 #include <lwip/priv/tcp_priv.h>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // Numbers that are 2^31 apart have no defined order (RFC 1982 section 3.2), and lwIP's range checks
@@ -63,4 +63,4 @@ bool guard_segment(tcp_pcb& pcb, const TcpSegment& segment) {
   return true;
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -5,10 +5,10 @@
 
 struct tcp_pcb;
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 /// Returns true once `pcb` can safely receive `segment`, which may require discarding its
 /// out-of-order queue. Otherwise sends any response that is due, and the caller drops the segment.
 bool guard_segment(tcp_pcb& pcb, const TcpSegment& segment);
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -1,6 +1,6 @@
 #include "daemon/tcp_switch/session.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 Session::Session(Overlay& overlay, Waker waker, std::unique_ptr<Connection> client)
     : overlay_(overlay), waker_(std::move(waker)), client_(std::move(client)) {
@@ -68,4 +68,4 @@ bool Session::respond(const std::string& response) {
   return response.empty() || client_->write(bytes_of(response)).size == response.size();
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -1,10 +1,10 @@
-// The life of one connection through the gateway: the proxy handshake, dialing, and copying data.
-// Each constructor starts at one of these stages. Not thread-safe.
+// The life of one connection through the TCP switch: the proxy handshake, dialing, and copying
+// data. Each constructor starts at one of these stages. Not thread-safe.
 #pragma once
 #include "bridge/splice.h"
 #include "daemon/tcp_switch/dialer.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 /// Formats the response that tells a client the outcome of dialing.
 using ResponseFormat = std::function<std::string(const Result<void, Error>&)>;
@@ -44,4 +44,4 @@ class Session {
   std::optional<bridge::Splice> splice_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -4,7 +4,7 @@
 
 #include <deque>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 using namespace std::string_literals;
@@ -177,4 +177,4 @@ TEST(ProxyHandshake, RejectsUnsupportedRequests) {
 }
 
 }  // namespace
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

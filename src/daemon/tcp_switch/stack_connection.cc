@@ -5,7 +5,7 @@
 
 #include <lwip/priv/tcp_priv.h>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 StackConnection::StackConnection(tcp_pcb* pcb) : pcb_(pcb), is_connecting_(pcb->state == CLOSED) {
   pcb->flags |= TF_NODELAY;  // the application's socket has already applied Nagle's algorithm
@@ -115,4 +115,4 @@ tcp_pcb* StackConnection::release() {
   return std::exchange(pcb_, nullptr);
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

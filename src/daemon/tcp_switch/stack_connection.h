@@ -5,7 +5,7 @@
 struct pbuf;
 struct tcp_pcb;
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class StackConnection final : public Connection {
  public:
@@ -38,4 +38,4 @@ class StackConnection final : public Connection {
   int error_ = 0;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

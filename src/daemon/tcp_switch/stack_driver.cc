@@ -18,7 +18,7 @@
 #include "io/entropy.h"
 #include "runtime/forwarding/tun_batch.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // A Unix socket is writable while three quarters of its buffer are free, which holds this many.
@@ -273,4 +273,4 @@ void run_stack_if_requested(int argc, char** argv) {
   if (argv[1] == kTransparentStackArgument) run_stack(TcpStack::Mode::kTransparent);
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

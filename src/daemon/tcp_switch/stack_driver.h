@@ -2,7 +2,7 @@
 #pragma once
 #include <string_view>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 /// The child's only argument, for each TcpStack::Mode.
 inline constexpr std::string_view kHostStackArgument = "--ginnel-tcp=host";
@@ -12,4 +12,4 @@ inline constexpr std::string_view kTransparentStackArgument = "--ginnel-tcp=tran
 /// a StackLink as standard input and the packet socket as standard output.
 void run_stack_if_requested(int argc, char** argv);
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -5,7 +5,7 @@
 
 #include <cerrno>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // After this many, other descriptors get their turn.
@@ -164,4 +164,4 @@ void LinkConnection::fail(int reason) {
   if (!received_.has_ended()) received_.end = Status::kFailed;
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

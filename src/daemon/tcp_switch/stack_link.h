@@ -6,7 +6,7 @@
 #include "daemon/tcp_switch/packet_filter.h"
 #include "daemon/tcp_switch/stream_pipe.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 /// Precedes the payload. It is sent as it is in memory, because both ends run the same executable.
 struct LinkMessage {
@@ -119,4 +119,4 @@ class LinkConnection final : public Connection {
   int error_ = 0;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -13,7 +13,7 @@
 #include "io/entropy.h"
 #include "io/system_error.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // RFC 6335 section 6.
@@ -287,4 +287,4 @@ void StackProcess::restart(const std::string& reason) {
   if (!start_on_demand()) schedule_start();
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -11,7 +11,7 @@
 #include "io/linux/child_process.h"
 #include "io/linux/tun.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class StackProcess {
  public:
@@ -110,4 +110,4 @@ class StackProcess {
   std::array<std::atomic<std::uint16_t>, 32768> flow_counts_{};
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

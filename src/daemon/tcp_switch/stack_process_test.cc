@@ -17,7 +17,7 @@
 #include "dataplane/icmp.h"
 #include "io/clock.h"
 
-namespace ginnel::gateway::testing {
+namespace ginnel::tcp_switch::testing {
 namespace {
 
 using Type = LinkMessage::Type;
@@ -248,4 +248,4 @@ TEST(StackLinkTest, FailsIfTheOtherEndExceedsTheWindow) {
 }
 
 }  // namespace
-}  // namespace ginnel::gateway::testing
+}  // namespace ginnel::tcp_switch::testing

@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // Smaller chunks are extended, so that their overhead cannot multiply the memory of a queue.
@@ -13,10 +13,10 @@ class StreamConnection final : public Connection {
   using State = StreamPipe::State;
 
   explicit StreamConnection(std::shared_ptr<StreamPipe> pipe) : pipe_(std::move(pipe)) {
-    pipe_->gateway.waker = [this] { wake(); };
+    pipe_->tcp_switch.waker = [this] { wake(); };
   }
   ~StreamConnection() override {
-    pipe_->gateway.waker = nullptr;
+    pipe_->tcp_switch.waker = nullptr;
     pipe_->with_state([](State& state) { state.is_abandoned = true; });
     pipe_->wake(pipe_->control);
   }
@@ -100,7 +100,7 @@ std::unique_ptr<Connection> StreamPipe::make_connection() {
 
 void StreamPipe::fail(int error) {
   with_state([&](State& state) { state.finish_connecting(error); });
-  wake(gateway);
+  wake(tcp_switch);
 }
 
 // Each end has at most one task in its loop's queue.
@@ -112,4 +112,4 @@ void StreamPipe::wake(End& end) {
   });
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

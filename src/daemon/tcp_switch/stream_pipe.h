@@ -1,12 +1,12 @@
 // Passes the data of one Ginnel stream between the control thread, which owns the stream, and the
-// gateway thread, which uses it as a Connection. Shared, because either can finish first.
+// TCP switch's thread, which uses it as a Connection. Shared, because either can finish first.
 #pragma once
 #include <deque>
 
 #include "daemon/tcp_switch/connection.h"
 #include "io/event_loop.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
  public:
@@ -57,10 +57,10 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
     std::atomic<bool> is_woken{false};
   };
 
-  StreamPipe(io::EventLoop& control_loop, io::EventLoop& gateway_loop)
-      : control{control_loop}, gateway{gateway_loop} {}
+  StreamPipe(io::EventLoop& control_loop, io::EventLoop& tcp_switch_loop)
+      : control{control_loop}, tcp_switch{tcp_switch_loop} {}
 
-  /// Returns the gateway's end. Call once, on its thread.
+  /// Returns the TCP switch's end. Call once, on its thread.
   std::unique_ptr<Connection> make_connection();
   /// Reports that connecting has failed with the errno value `error`. Thread-safe.
   void fail(int error);
@@ -72,11 +72,11 @@ class StreamPipe : public std::enable_shared_from_this<StreamPipe> {
     return function(state_);
   }
 
-  End control, gateway;
+  End control, tcp_switch;
 
  private:
   std::mutex mutex_;
   State state_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -13,7 +13,7 @@
 #include "dataplane/checksum.h"
 #include "dataplane/icmp.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 static_assert(TcpStack::kTickInterval == std::chrono::milliseconds(TCP_TMR_INTERVAL));
@@ -468,4 +468,4 @@ void TcpStack::flush_acks() {
 std::optional<TcpStack::Accepted> TcpStack::poll_accepted() { return pop_first(accepted_); }
 std::optional<ByteVector> TcpStack::poll_packet() { return pop_first(packets_); }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

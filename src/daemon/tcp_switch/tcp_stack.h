@@ -23,7 +23,7 @@ struct netif;
 struct pbuf;
 struct tcp_pcb;
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class TcpStack {
  public:
@@ -119,4 +119,4 @@ class TcpStack {
   std::deque<ByteVector> packets_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

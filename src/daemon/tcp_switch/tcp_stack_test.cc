@@ -7,7 +7,7 @@
 #include "daemon/tcp_switch/testing/hostile_peer.h"
 #include "daemon/tcp_switch/testing/stack_peer.h"
 
-namespace ginnel::gateway::testing {
+namespace ginnel::tcp_switch::testing {
 namespace {
 
 class TcpStackTest : public ::testing::Test, protected StackPeer {
@@ -382,4 +382,4 @@ TEST_F(TcpStackTest, FollowsAnAddressChange) {
 }
 
 }  // namespace
-}  // namespace ginnel::gateway::testing
+}  // namespace ginnel::tcp_switch::testing

@@ -6,7 +6,7 @@
 #include "dataplane/icmp.h"
 #include "io/clock.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 // After this many, other descriptors get their turn.
@@ -300,4 +300,4 @@ bool TunBridge::handle_host_reset(const dataplane::TunPacket& reset, const Bound
   return true;
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

@@ -14,7 +14,7 @@
 #include "daemon/tcp_switch/stack_process.h"
 #include "runtime/forwarding/packet_diverter.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class TunBridge final : public forwarding::PacketDiverter {
  public:
@@ -69,4 +69,4 @@ class TunBridge final : public forwarding::PacketDiverter {
   std::map<BoundFlow, std::uint32_t> sent_syns_;  // their sequence numbers; likewise
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

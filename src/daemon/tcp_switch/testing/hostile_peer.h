@@ -8,7 +8,7 @@
 #include "base/reader.h"
 #include "daemon/tcp_switch/testing/stack_peer.h"
 
-namespace ginnel::gateway::testing {
+namespace ginnel::tcp_switch::testing {
 
 class HostilePeer : StackPeer {
  public:
@@ -237,4 +237,4 @@ class HostilePeer : StackPeer {
   std::uint16_t port_ = 0;
 };
 
-}  // namespace ginnel::gateway::testing
+}  // namespace ginnel::tcp_switch::testing

@@ -3,7 +3,7 @@
 #include "daemon/tcp_switch/tcp_stack.h"
 #include "dataplane/testing/packets.h"
 
-namespace ginnel::gateway::testing {
+namespace ginnel::tcp_switch::testing {
 
 inline constexpr Address kOwnAddress = Address::v4(10, 66, 0, 1);
 inline constexpr Address kPeerAddress = Address::v4(10, 66, 0, 2);
@@ -99,4 +99,4 @@ class StackPeer {
   TcpStack stack;
 };
 
-}  // namespace ginnel::gateway::testing
+}  // namespace ginnel::tcp_switch::testing

@@ -1,5 +1,5 @@
 // Blocking calls to etcd's JSON gateway, with TLS, authentication and endpoint failover.
-// Implemented by gateway.cc or gateway_disabled.cc according to GINNEL_WITH_ETCD.
+// Implemented by transport.cc or transport_disabled.cc according to GINNEL_WITH_ETCD.
 #pragma once
 #include <ginnel/error.h>
 
@@ -13,7 +13,7 @@
 namespace ginnel::etcd {
 
 /// May be used by one thread at a time.
-class Gateway {
+class Transport {
  public:
   /// Empty strings are unset. The files are read again when needed, so they can be rotated.
   struct Options {
@@ -28,8 +28,8 @@ class Gateway {
   };
 
   /// Does not connect. Errors: kConfigValue (built without etcd support), kInternal.
-  static Result<std::unique_ptr<Gateway>, Error> open(Options options);
-  virtual ~Gateway() = default;
+  static Result<std::unique_ptr<Transport>, Error> open(Options options);
+  virtual ~Transport() = default;
 
   /// Returns the response body. After an error, the next call uses the next endpoint.
   /// Errors: kNoQuorum (no response, or etcd is unavailable), kDenied (etcd rejected the request),

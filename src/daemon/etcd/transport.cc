@@ -1,4 +1,4 @@
-#include "daemon/etcd/gateway.h"
+#include "daemon/etcd/transport.h"
 
 #include <curl/curl.h>
 
@@ -17,7 +17,7 @@ constexpr int kAuthTimeoutFactor = 3;
 constexpr std::size_t kFailuresBeforeLogin = 2;
 
 struct Download {
-  Gateway::LineHandler on_line;  // may be empty
+  Transport::LineHandler on_line;  // may be empty
   std::string body{};
 };
 
@@ -54,9 +54,9 @@ std::string fallback_ca_file(CURL* curl) {
   return {};
 }
 
-class CurlGateway final : public Gateway {
+class CurlTransport final : public Transport {
  public:
-  explicit CurlGateway(Options options) : options_(std::move(options)) {}
+  explicit CurlTransport(Options options) : options_(std::move(options)) {}
 
   bool configure();
   Result<std::string, Error> call(const Request& request) override;
@@ -91,7 +91,7 @@ class CurlGateway final : public Gateway {
   const std::unique_ptr<CURL, void (*)(CURL*)> curl_{curl_easy_init(), curl_easy_cleanup};
 };
 
-bool CurlGateway::configure() {
+bool CurlTransport::configure() {
   if (!curl_) return false;
   if (!options_.ca_file.empty()) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   const auto ca_file = options_.ca_file.empty() ? fallback_ca_file(curl_.get()) : options_.ca_file;
@@ -108,7 +108,7 @@ bool CurlGateway::configure() {
          set_file(CURLOPT_SSLKEY, options_.key_file);
 }
 
-Result<std::string, Error> CurlGateway::call(const Request& request) {
+Result<std::string, Error> CurlTransport::call(const Request& request) {
   auto response = post_authenticated(request);
   if (!response) endpoint_ = (endpoint_ + 1) % options_.urls.size();
   // A restored cluster does not reject a later token, but waits until its log has reached it.
@@ -119,7 +119,7 @@ Result<std::string, Error> CurlGateway::call(const Request& request) {
 
 // Tokens expire, and do not survive a restart or a change of roles. The status that reports this
 // depends on etcd's version, so any rejection renews the token. All requests are safe to repeat.
-Result<std::string, Error> CurlGateway::post_authenticated(const Request& request) {
+Result<std::string, Error> CurlTransport::post_authenticated(const Request& request) {
   if (options_.user.empty()) return post(request, options_.timeout);
   if (!needs_login_) {
     auto response = post(request, options_.timeout);
@@ -131,7 +131,7 @@ Result<std::string, Error> CurlGateway::post_authenticated(const Request& reques
   return post(request, options_.timeout);
 }
 
-Result<void, Error> CurlGateway::log_in() {
+Result<void, Error> CurlTransport::log_in() {
   auth_token_.clear();
   const auto file = io::read_file(options_.password_file, {.secret = true});
   if (!file) return Fail(file.error());
@@ -149,8 +149,8 @@ Result<void, Error> CurlGateway::log_in() {
   return {};
 }
 
-Result<std::string, Error> CurlGateway::post(const Request& request, Nanoseconds timeout,
-                                             const LineHandler& on_line) {
+Result<std::string, Error> CurlTransport::post(const Request& request, Nanoseconds timeout,
+                                               const LineHandler& on_line) {
   // This header makes a member without a leader fail at once instead of waiting for one.
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(
       curl_slist_append(nullptr, "Grpc-Metadata-hasleader: true"), curl_slist_free_all);
@@ -179,10 +179,10 @@ Result<std::string, Error> CurlGateway::post(const Request& request, Nanoseconds
 
 }  // namespace
 
-Result<std::unique_ptr<Gateway>, Error> Gateway::open(Options options) {
-  auto gateway = std::make_unique<CurlGateway>(std::move(options));
-  if (!gateway->configure()) return Fail(Error{Errc::kInternal, "cannot initialize libcurl", ""});
-  return std::unique_ptr<Gateway>(std::move(gateway));
+Result<std::unique_ptr<Transport>, Error> Transport::open(Options options) {
+  auto transport = std::make_unique<CurlTransport>(std::move(options));
+  if (!transport->configure()) return Fail(Error{Errc::kInternal, "cannot initialize libcurl", ""});
+  return std::unique_ptr<Transport>(std::move(transport));
 }
 
 }  // namespace ginnel::etcd

@@ -1,4 +1,4 @@
-#include "daemon/tcp_switch/gateway.h"
+#include "daemon/tcp_switch/tcp_switch.h"
 
 #include <fcntl.h>
 #include <pthread.h>
@@ -11,29 +11,29 @@
 #include "io/linux/descriptor_limit.h"
 #include "io/signals_blocked.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 namespace {
 
 constexpr Nanoseconds kAcceptRetryDelay = 50ms;
 
 }  // namespace
 
-Result<std::unique_ptr<Gateway>, Error> Gateway::start(Options options) {
+Result<std::unique_ptr<TcpSwitch>, Error> TcpSwitch::start(Options options) {
   auto loop = io::EventLoop::make();
   if (!loop) return Fail(loop.error());
-  std::unique_ptr<Gateway> out(new Gateway(std::move(options), *std::move(loop)));
+  std::unique_ptr<TcpSwitch> out(new TcpSwitch(std::move(options), *std::move(loop)));
   if (const auto opened = out->open_stack(); !opened) return Fail(opened.error());
   out->thread_ = io::thread_without_signals([self = out.get()] { self->run(); });
-  ::pthread_setname_np(out->thread_.native_handle(), "ginnel-gateway");
+  ::pthread_setname_np(out->thread_.native_handle(), "ginnel-switch");
   return out;
 }
 
-Gateway::Gateway(Options options, std::unique_ptr<io::EventLoop> loop)
+TcpSwitch::TcpSwitch(Options options, std::unique_ptr<io::EventLoop> loop)
     : options_(std::move(options)), loop_(std::move(loop)) {}
 
-Gateway::~Gateway() { stop(); }
+TcpSwitch::~TcpSwitch() { stop(); }
 
-Result<void, Error> Gateway::open_stack() {
+Result<void, Error> TcpSwitch::open_stack() {
   const auto report_failure = [this](const std::string& reason) {
     options_.control_loop.post(std::bind_front(options_.on_stack_failure, reason));
   };
@@ -41,7 +41,7 @@ Result<void, Error> Gateway::open_stack() {
       *loop_, drops_,
       {.mode = options_.tun ? TcpStack::Mode::kTransparent : TcpStack::Mode::kHost,
        .limits = ConnectionLimits::derive(io::memory_limit_bytes(), io::spare_descriptors()),
-       .on_accepted = std::bind_front(&Gateway::accept_inbound, this),
+       .on_accepted = std::bind_front(&TcpSwitch::accept_inbound, this),
        .before_flow_ends = [this] { forward_from_stack(); },
        .on_failure = report_failure});
   if (!stack) return Fail(stack.error());
@@ -53,7 +53,7 @@ Result<void, Error> Gateway::open_stack() {
 }
 
 // A full queue drops the packet, which TCP then repeats.
-void Gateway::open_bridge() {
+void TcpSwitch::open_bridge() {
   io::EventLoop& control = options_.control_loop;
   TunBridge::Handlers handlers;
   // A router or an exit node can send the marker from any number of addresses.
@@ -80,26 +80,28 @@ void Gateway::open_bridge() {
 }
 
 // Any thread.
-void Gateway::take_over(ByteVector syn) {
+void TcpSwitch::take_over(ByteVector syn) {
   loop_->post([this, packet = std::move(syn)] { stack_->accept(packet); });
 }
 
 // A listener is promised its caller's Id, which only members have. Control thread only.
-bool Gateway::may_use_published(const Address& source) {
+bool TcpSwitch::may_use_published(const Address& source) {
   const bool is_member = options_.is_member(source);
   if (!is_member) drops_.count(Drop::kNotMember);
   return is_member;
 }
 
-const io::Tun* Gateway::stack_device() const { return options_.tun ? nullptr : &stack_->device(); }
-forwarding::PacketDiverter* Gateway::diverter() { return bridge_.get(); }
+const io::Tun* TcpSwitch::stack_device() const {
+  return options_.tun ? nullptr : &stack_->device();
+}
+forwarding::PacketDiverter* TcpSwitch::diverter() { return bridge_.get(); }
 
-void Gateway::stop() {
+void TcpSwitch::stop() {
   loop_->stop();
   if (thread_.joinable()) thread_.join();
 }
 
-void Gateway::run() {
+void TcpSwitch::run() {
   loop_->after_iteration([this] {
     advance_sessions();
     stack_->flush();
@@ -111,29 +113,29 @@ void Gateway::run() {
   forward_from_stack();
 }
 
-void Gateway::forward_from_stack() {
+void TcpSwitch::forward_from_stack() {
   if (bridge_) bridge_->forward_from_stack();
 }
 
-void Gateway::configure(Settings settings) {
+void TcpSwitch::configure(Settings settings) {
   loop_->post_unbounded([this, latest = std::move(settings)] { apply(latest); });
 }
 
-void Gateway::apply(const Settings& settings) {
+void TcpSwitch::apply(const Settings& settings) {
   if (settings_.proxy) loop_->unwatch(settings_.proxy->fd());
   settings_ = settings;
   watch_proxy();
   configure_stack();
 }
 
-void Gateway::set_published(std::set<std::uint16_t> ports) {
+void TcpSwitch::set_published(std::set<std::uint16_t> ports) {
   loop_->post_unbounded([this, latest = std::move(ports)] {
     published_ = latest;
     configure_stack();
   });
 }
 
-void Gateway::configure_stack() {
+void TcpSwitch::configure_stack() {
   if (bridge_) {
     bridge_->configure(settings_.addresses, published_);
     return stack_->configure(settings_.addresses, {});
@@ -143,19 +145,19 @@ void Gateway::configure_stack() {
   stack_->configure(settings_.addresses, std::move(ports));
 }
 
-void Gateway::watch_proxy() {
+void TcpSwitch::watch_proxy() {
   loop_->set(resume_proxy_, std::nullopt);
   if (!settings_.proxy) return;
   const auto on_ready = [this](io::Ready) { accept_proxy_client(); };
   if (!loop_->watch(settings_.proxy->fd(), {.read = true}, on_ready)) pause_proxy();
 }
 
-void Gateway::pause_proxy() {
+void TcpSwitch::pause_proxy() {
   loop_->unwatch(settings_.proxy->fd());
   loop_->set(resume_proxy_, io::now() + kAcceptRetryDelay);
 }
 
-void Gateway::accept_proxy_client() {
+void TcpSwitch::accept_proxy_client() {
   if (count_sessions(std::nullopt) >= kOutboundMax) return pause_proxy();
   auto client = settings_.proxy->accept();
   if (client) {
@@ -168,7 +170,7 @@ void Gateway::accept_proxy_client() {
   }
 }
 
-void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
+void TcpSwitch::connect(io::Fd client, Target target, ResponseFormat format) {
   ::fcntl(client.get(), F_SETFL, O_NONBLOCK);
   // Shared because tasks must be copyable.
   const auto socket = std::make_shared<io::TcpStream>(std::move(client), Endpoint());
@@ -186,7 +188,7 @@ void Gateway::connect(io::Fd client, Target target, ResponseFormat format) {
 }
 
 // The caller limits the number of streams.
-std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat format) {
+std::shared_ptr<StreamPipe> TcpSwitch::accept_stream(Target target, ResponseFormat format) {
   auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   loop_->post_unbounded([this, pipe, to = std::move(target), response = std::move(format)] {
     add_session(to.source, pipe->make_connection(), to, response).port = to.port;
@@ -195,7 +197,7 @@ std::shared_ptr<StreamPipe> Gateway::accept_stream(Target target, ResponseFormat
 }
 
 // The stack has the same limits, but a session with a stalled target outlives its TCP connection.
-void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
+void TcpSwitch::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
   const Endpoint to{flow.local, flow.flow.local_port};
   const ConnectionLimits& limits = stack_->limits();
   ConnectionCount count;
@@ -220,8 +222,8 @@ void Gateway::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> 
 }
 
 template <class... Arguments>
-Gateway::Entry& Gateway::add_session(const std::optional<Address>& source,
-                                     Arguments&&... arguments) {
+TcpSwitch::Entry& TcpSwitch::add_session(const std::optional<Address>& source,
+                                         Arguments&&... arguments) {
   const std::uint64_t id = next_id_++;
   const Waker wake = [this, id] { woken_.insert(id); };
   Overlay& overlay = *this;
@@ -231,13 +233,13 @@ Gateway::Entry& Gateway::add_session(const std::optional<Address>& source,
   return sessions_.at(id);
 }
 
-std::size_t Gateway::count_sessions(const std::optional<Address>& source) const {
+std::size_t TcpSwitch::count_sessions(const std::optional<Address>& source) const {
   return static_cast<std::size_t>(std::ranges::count_if(sessions_, [&](const auto& entry) {
     return entry.second.source == source && !entry.second.destination;
   }));
 }
 
-void Gateway::advance_sessions() {
+void TcpSwitch::advance_sessions() {
   const Instant now = io::now();
   while (!woken_.empty()) {
     const auto found = sessions_.find(woken_.extract(woken_.begin()).value());
@@ -254,7 +256,7 @@ void Gateway::advance_sessions() {
 }
 
 // A session waits for its one lookup, which bounds both queues.
-void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> done) {
+void TcpSwitch::look_up(const std::string& name, std::function<void(NameInfo)> done) {
   options_.control_loop.post_unbounded([this, name, deliver = std::move(done)] {
     options_.look_up(name, [this, deliver](const NameInfo& found) {
       loop_->post_unbounded([deliver, found] { deliver(found); });
@@ -265,7 +267,7 @@ void Gateway::look_up(const std::string& name, std::function<void(NameInfo)> don
 // With either stack, packets can only enter the tunnel, where the dataplane applies the routes and
 // the access rules. Clients therefore cannot reach this host's LAN or loopback as the daemon's
 // user.
-DialResult Gateway::dial(const Endpoint& to) {
+DialResult TcpSwitch::dial(const Endpoint& to) {
   if (!is_routable(to.address)) return Fail(ENETUNREACH);
   if (options_.tun)
     return bridge::SocketConnection::dial(*loop_,
@@ -277,30 +279,30 @@ DialResult Gateway::dial(const Endpoint& to) {
 }
 
 // With a TUN device, a stream would bypass this host's firewall.
-DialResult Gateway::dial_preferring_stream(const Endpoint& to) {
+DialResult TcpSwitch::dial_preferring_stream(const Endpoint& to) {
   return options_.tun || is_own(to.address) ? dial(to) : dial_stream(std::nullopt, to);
 }
 
-DialResult Gateway::dial_as(const Address& source, const Endpoint& to) {
+DialResult TcpSwitch::dial_as(const Address& source, const Endpoint& to) {
   return options_.tun ? stack_->dial(source, to) : dial_served(source, to);
 }
 
 // Without a TUN device, dial_served() has already chosen. A listener must not get the connections
 // of a port in ports.serve just because its target is down.
-DialResult Gateway::dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) {
+DialResult TcpSwitch::dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) {
   if (!options_.tun || !is_own(to.address) || !published_.contains(to.port))
     return Fail(ECONNREFUSED);
   return dial_served(source.value_or(to.address), to);
 }
 
 // Without a TUN device, ports.serve stands for the host's own servers, so it comes first.
-DialResult Gateway::dial_served(const Address& source, const Endpoint& to) {
+DialResult TcpSwitch::dial_served(const Address& source, const Endpoint& to) {
   const auto found = settings_.served.find(to.port);
   if (options_.tun || found == settings_.served.end()) return dial_stream(source, to);
   return bridge::SocketConnection::dial(*loop_, io::TcpStream::dial(found->second));
 }
 
-DialResult Gateway::dial_stream(const std::optional<Address>& source, const Endpoint& to) {
+DialResult TcpSwitch::dial_stream(const std::optional<Address>& source, const Endpoint& to) {
   const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
   options_.control_loop.post_unbounded([this, source, to, pipe] {
@@ -310,8 +312,8 @@ DialResult Gateway::dial_stream(const std::optional<Address>& source, const Endp
   return pipe->make_connection();
 }
 
-bool Gateway::is_own(const Address& address) const {
+bool TcpSwitch::is_own(const Address& address) const {
   return std::ranges::count(settings_.addresses, address) > 0;
 }
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch

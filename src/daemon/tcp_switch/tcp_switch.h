@@ -13,18 +13,18 @@
 #include "io/linux/tun.h"
 #include "runtime/forwarding/packet_diverter.h"
 
-namespace ginnel::gateway {
+namespace ginnel::tcp_switch {
 
 class StackProcess;
 class TunBridge;
 
-class Gateway final : Overlay {
+class TcpSwitch final : Overlay {
  public:
   /// Connections of local clients. Further clients of the proxy wait in the listen backlog.
   static constexpr std::size_t kOutboundMax = 512;
 
   struct Options {
-    /// The kernel's TUN device. If null, the gateway runs the userspace stack.
+    /// The kernel's TUN device. If null, the TCP switch runs the userspace stack.
     const io::Tun* tun;
     /// Runs the following functions. Must stay alive until stop() returns.
     io::EventLoop& control_loop;
@@ -45,8 +45,8 @@ class Gateway final : Overlay {
   };
 
   /// Errors: kInternal (out of descriptors).
-  static Result<std::unique_ptr<Gateway>, Error> start(Options options);
-  ~Gateway();
+  static Result<std::unique_ptr<TcpSwitch>, Error> start(Options options);
+  ~TcpSwitch();
   /// Resets all connections and joins the thread. stack_device() and diverter() stay valid.
   void stop();
 
@@ -74,7 +74,7 @@ class Gateway final : Overlay {
     std::uint16_t port = 0;  // of the server, if there is a source or a destination
   };
 
-  Gateway(Options options, std::unique_ptr<io::EventLoop> loop);
+  TcpSwitch(Options options, std::unique_ptr<io::EventLoop> loop);
   Result<void, Error> open_stack();
   void look_up(const std::string& name, std::function<void(NameInfo)> done) override;
   DialResult dial(const Endpoint& to) override;
@@ -106,7 +106,7 @@ class Gateway final : Overlay {
   DropCounters drops_;
   std::unique_ptr<StackProcess> stack_;
   std::unique_ptr<TunBridge> bridge_;  // null without a TUN device
-  // Only the gateway's thread uses the following members.
+  // Only the TCP switch's thread uses the following members.
   Settings settings_;
   std::set<std::uint16_t> published_;
   io::Alarm resume_proxy_ = loop_->add_alarm([this] { watch_proxy(); });
@@ -117,4 +117,4 @@ class Gateway final : Overlay {
   std::thread thread_;
 };
 
-}  // namespace ginnel::gateway
+}  // namespace ginnel::tcp_switch
