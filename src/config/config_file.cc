@@ -6,7 +6,7 @@
 #include "crypto/base64.h"
 #include "io/file.h"
 
-namespace ginnel::runtime {
+namespace ginnel::config {
 
 constexpr std::size_t kConfigBytesMax = std::size_t{1} << 20;
 
@@ -36,8 +36,8 @@ Result<ConfigFile, Error> read_config_file(const std::filesystem::path& path,
 Result<ConfigFile, Error> parse_config_file(const std::filesystem::path& path,
                                             const std::string& text,
                                             const GetEnvironment& get_environment) {
-  ConfigFile out{path, config::load(text)};
-  if (const auto problem = config::apply_environment(out.loaded, get_environment))
+  ConfigFile out{path, load(text)};
+  if (const auto problem = apply_environment(out.loaded, get_environment))
     return Fail(Error{Errc::kConfigValue, *problem, "unset GINNEL_LOG"});
   return out;
 }
@@ -46,9 +46,9 @@ Result<ConfigFile, Error> load_valid_config(const std::filesystem::path& path,
                                             const GetEnvironment& get_environment) {
   auto file = read_config_file(path, get_environment);
   if (!file || file->loaded.problems.empty()) return file;
-  Error error = config::as_error(path.string(), file->loaded.problems);
-  for (const config::Problem& problem : file->loaded.problems)
-    error.text += "\n" + config::format_problem(path.string(), problem);
+  Error error = as_error(path.string(), file->loaded.problems);
+  for (const Problem& problem : file->loaded.problems)
+    error.text += "\n" + format_problem(path.string(), problem);
   return Fail(error);
 }
 
@@ -127,8 +127,8 @@ Result<ByteVector, Error> read_shared_secret(const std::filesystem::path& path) 
 Result<void, Error> check_etcd_files(const ConfigFile& file) {
   const auto& hub = file.loaded.config.hub;
   if (!hub || hub->etcd.urls.empty()) return {};
-  const config::Config::Etcd& etcd = hub->etcd;
-  if (const auto problem = config::check_etcd_keys(etcd))
+  const Config::Etcd& etcd = hub->etcd;
+  if (const auto problem = check_etcd_keys(etcd))
     return Fail(Error{Errc::kConfigValue, file.path.string() + ": " + *problem, ""});
   for (const auto* name : {&etcd.ca_file, &etcd.cert_file, &etcd.key_file, &etcd.password_file}) {
     if (name->empty()) continue;
@@ -160,7 +160,7 @@ Result<void, Error> check_secret_files(const ConfigFile& file) {
     if (!bytes) return Fail(bytes.error());
     crypto::wipe(*bytes);
   }
-  for (const config::WireguardPeer& peer : file.loaded.config.wireguard_peers) {
+  for (const WireguardPeer& peer : file.loaded.config.wireguard_peers) {
     if (peer.psk_file.empty()) continue;
     if (const auto key = read_preshared_key(resolve_config_path(file, peer.psk_file)); !key)
       return Fail(key.error());
@@ -168,4 +168,4 @@ Result<void, Error> check_secret_files(const ConfigFile& file) {
   return check_etcd_files(file);
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::config

@@ -6,13 +6,13 @@
 #include "config/load.h"
 #include "proto/wire/shared_secret.h"
 
-namespace ginnel::runtime {
+namespace ginnel::config {
 
 using GetEnvironment = std::function<const char*(const char*)>;
 
 struct ConfigFile {
   std::filesystem::path path;
-  config::LoadedConfig loaded;
+  LoadedConfig loaded;
 };
 
 // Errors: kFile (including a missing file), kPermission.
@@ -46,4 +46,4 @@ Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::pa
 // of check_secret_files, kInternal (out of memory).
 Result<std::optional<wire::SharedSecretKeys>, Error> read_secret_network(const ConfigFile& file);
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::config

@@ -17,7 +17,7 @@ const char* read_environment(const char* name) { return getenv(name); }
 
 Result<Daemon::Exit, Error> load_and_run(const DaemonOptions& options, bool is_restart) {
   auto prepared = options.ephemeral
-                      ? runtime::join_ephemeral_with_socket(*options.ephemeral, read_environment)
+                      ? setup::join_ephemeral_with_socket(*options.ephemeral, read_environment)
                       : runtime::load_startup_state(options.paths, read_environment);
   if (!prepared) return Fail(prepared.error());
   io::raise_descriptor_limit();
@@ -49,7 +49,7 @@ void complete_kill_switch(const DaemonOptions& options) {
 }  // namespace
 
 Result<void, Error> run_daemon(const DaemonOptions& options) {
-  const runtime::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
+  const setup::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
   // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
   (void)block_internet_if_configured(options.paths, read_environment, {join});
   const auto run = [&](bool is_restart) {

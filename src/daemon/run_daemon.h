@@ -12,7 +12,7 @@ struct DaemonOptions {
   store::StatePaths paths;
   std::function<void()> on_ready;  // called when startup is complete
   // If set, enrolls an ephemeral node instead of loading an identity.
-  std::optional<runtime::JoinOptions> ephemeral{};
+  std::optional<setup::JoinOptions> ephemeral{};
 };
 // Runs the node until SIGTERM, SIGINT or `ginnel down`, then leaves the network gracefully. Logs to
 // stderr. Errors: kNotJoined, kAlreadyRunning, kPortBusy, kAddressInUse, kKeyUnreadable,

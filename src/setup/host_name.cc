@@ -9,7 +9,7 @@
 #include "config/values.h"
 #include "io/host.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 namespace {
 
@@ -39,4 +39,4 @@ Result<std::string, Error> derive_node_name(std::string_view host) {
 
 Result<std::string, Error> default_node_name() { return derive_node_name(io::host_name()); }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 TEST(HostName, RejectsPlaceholderNames) {
@@ -30,4 +30,4 @@ TEST(HostName, RejectsNamesLikelyToCollide) {
 }
 
 }  // namespace
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

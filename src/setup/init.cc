@@ -16,7 +16,7 @@
 #include "setup/keys.h"
 #include "setup/node_directory.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using store::Identity;
@@ -39,7 +39,7 @@ struct FirstHubFile {
 
 // Nodes that share a secret must agree on the range, so they ignore local conflicts.
 Prefix pick_free_range(const crypto::NetworkPublic& network, bool uses_shared_secret) {
-  const auto host = read_host_network();
+  const auto host = runtime::read_host_network();
   for (std::uint32_t n = 0; host && !uses_shared_secret && n < kRangesTried; ++n) {
     const Prefix range = wire::default_range(network, n);
     if (!io::find_range_conflict(range, host->interfaces, host->addresses, host->routes))
@@ -95,7 +95,7 @@ Result<NodeSummary, Error> write_new_node(const InitOptions& options, const Node
   const std::string own_address = options.first_hub_file.empty() ? options.public_address : "";
   auto entries = common_entries(existing, enrollment.name, options.listen, own_address);
   if (options.cidr) entries.push_back(string_entry("network.cidr", options.cidr->text()));
-  if (const auto hubs = hubs_after_join(existing.config.network.hubs, enrollment.hubs))
+  if (const auto hubs = runtime::hubs_after_join(existing.config.network.hubs, enrollment.hubs))
     entries.push_back({"network.hubs", list_literal(*hubs)});
   const auto text = with_entries(existing.text, entries, options.paths);
   if (!text) return Fail(text.error());
@@ -232,4 +232,4 @@ Result<NodeSummary, Error> init_first_hub(const store::StatePaths& paths, std::s
   return write_new_node(options, *existing, to_identity(*keys), &*keys);
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -18,7 +18,7 @@
 #include "setup/redeem.h"
 #include "store/ephemeral_lock.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using store::Identity;
@@ -109,7 +109,7 @@ Result<std::string, Error> updated_config(const NodeDirectory& existing,
                                           const store::Enrollment& enrollment,
                                           const JoinOptions& options) {
   auto entries = common_entries(existing, enrollment.name, options.listen, options.public_address);
-  if (const auto hubs = hubs_after_join(existing.config.network.hubs, enrollment.hubs))
+  if (const auto hubs = runtime::hubs_after_join(existing.config.network.hubs, enrollment.hubs))
     entries.push_back({"network.hubs", list_literal(*hubs)});
   if (options.no_tun) entries.push_back(string_entry("tun.enable", "no"));
   auto text = with_entries(existing.text, entries, options.paths);
@@ -157,7 +157,8 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
     return Fail(Error{Errc::kUsage, "join: an ephemeral node exists only while it is running",
                       Remedy::kJoinEphemeral});
   }
-  if (auto unused = check_no_ephemeral_daemon(options.paths); !unused) return Fail(unused.error());
+  if (auto unused = store::check_no_ephemeral_daemon(options.paths); !unused)
+    return Fail(unused.error());
   if (auto checked = check_no_root_key(options.paths); existing.identity && !checked)
     return Fail(checked.error());
   auto identity = new_identity(token, load_pending_keys(options.paths));
@@ -214,7 +215,7 @@ Result<NodeSummary, Error> keep_enrollment(const NodeDirectory& existing,
   NodeSummary summary = summarize_identity(*existing.identity);
   summary.changed = *text != existing.text;
   if (summary.changed) {
-    if (auto written = write_config_text(options.paths.config_file, *text); !written)
+    if (auto written = config::write_config_text(options.paths.config_file, *text); !written)
       return Fail(written.error());
     if (options.running)
       summary.setup_hint = Error{Errc::kConfigValue, "restart the node to apply the new settings"};
@@ -296,8 +297,8 @@ bool is_ephemeral_token(std::string_view text) {
   return token && token->is_ephemeral;
 }
 
-Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
-                                           const GetEnvironment& get_environment) {
+Result<runtime::StartupState, Error> join_ephemeral(const JoinOptions& options,
+                                                    const config::GetEnvironment& get_environment) {
   const auto existing = read_node_directory({.config_file = options.paths.config_file});
   if (!existing) return Fail(existing.error());
   if (auto checked = check_config(*existing, options); !checked) return Fail(checked.error());
@@ -316,28 +317,29 @@ Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
     return Fail(redeemed.error());
   const auto text = updated_config(*existing, identity->enrollment, options);
   if (!text) return Fail(text.error());
-  auto file = parse_config_file(options.paths.config_file, *text, get_environment);
+  auto file = config::parse_config_file(options.paths.config_file, *text, get_environment);
   if (!file) return Fail(file.error());
-  if (auto checked = check_secret_files(*file); !checked) return Fail(checked.error());
-  return StartupState{.lock = {},
-                      .store = store::StateStore::discarding(options.paths.state),
-                      .identity = *std::move(identity),
-                      .config = *std::move(file),
-                      .secret_network = {},
-                      .get_environment = get_environment};
+  if (auto checked = config::check_secret_files(*file); !checked) return Fail(checked.error());
+  return runtime::StartupState{.lock = {},
+                               .store = store::StateStore::discarding(options.paths.state),
+                               .identity = *std::move(identity),
+                               .config = *std::move(file),
+                               .secret_network = {},
+                               .get_environment = get_environment};
 }
 
 Result<void, Error> forget_network(const StatePaths& paths) {
-  const auto file = load_valid_config(paths.config_file, [](const char*) { return nullptr; });
+  const auto file =
+      config::load_valid_config(paths.config_file, [](const char*) { return nullptr; });
   // Ignore a missing or invalid file; erasing the keys is what matters.
   if (!file || file->loaded.config.network.hubs.empty()) return {};
   const auto& hubs = file->loaded.config.network.hubs;
   const bool written_by_join = std::ranges::all_of(hubs, [](const auto& hub) { return !!hub.key; });
   if (!written_by_join) return {};
-  auto text = read_config_text(paths.config_file);
+  auto text = config::read_config_text(paths.config_file);
   if (!text) return Fail(text.error());
   const auto edited = config::set_key(*text, "network.hubs", "[]");
-  return edited ? write_config_text(paths.config_file, *edited) : Result<void, Error>();
+  return edited ? config::write_config_text(paths.config_file, *edited) : Result<void, Error>();
 }
 
 std::optional<std::string> reserved_name(const StatePaths& paths) {
@@ -349,16 +351,16 @@ std::optional<std::string> reserved_name(const StatePaths& paths) {
   return own.enrollment.current_name();
 }
 
-Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
-                                                       const GetEnvironment& get_environment) {
+Result<runtime::StartupState, Error> join_ephemeral_with_socket(
+    const JoinOptions& options, const config::GetEnvironment& get_environment) {
   const std::filesystem::path& socket = options.paths.socket;
   if (auto created = io::make_directory(socket.parent_path(), 0755); !created)
     return Fail(created.error());
-  auto lock = acquire_node_lock(ephemeral_lock_path(options.paths));
+  auto lock = runtime::acquire_node_lock(store::ephemeral_lock_path(options.paths));
   if (!lock) return Fail(lock.error());
   auto state = join_ephemeral(options, get_environment);
   if (state) state->lock = *std::move(lock);
   return state;
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

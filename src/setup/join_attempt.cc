@@ -3,7 +3,7 @@
 #include "config/config_file.h"
 #include "io/file.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using store::StateStore;
@@ -24,7 +24,7 @@ Result<void, Error> check_writable(const std::filesystem::path& file, const std:
   std::error_code ignored;
   const bool exists = std::filesystem::exists(file, ignored);
   if (exists && existing == updated) return {};
-  auto written = write_config_text(file, exists ? existing : updated);
+  auto written = config::write_config_text(file, exists ? existing : updated);
   if (!exists) io::remove_file(file);
   if (written || !exists) return written;
   Error error = written.error();
@@ -86,4 +86,4 @@ void JoinAttempt::remove_created_directories() const {
   }
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

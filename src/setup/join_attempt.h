@@ -3,7 +3,7 @@
 #pragma once
 #include "setup/node_directory.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 class JoinAttempt {
  public:
@@ -30,4 +30,4 @@ class JoinAttempt {
   bool has_new_keys_ = false;
 };
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -24,7 +24,7 @@
 #include "store/metadata_file.h"
 #include "store/signing_key_file.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using nlohmann::json;
@@ -219,7 +219,7 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport
   if (!created) return Fail(created.error());
   std::error_code ignored;
   if (!std::filesystem::exists(paths.config_file, ignored)) {
-    auto written = write_config_text(paths.config_file, config_text);
+    auto written = config::write_config_text(paths.config_file, config_text);
     if (!written) return Fail(written.error());
   }
   const auto store = store::StateStore::open(paths.state);
@@ -248,12 +248,12 @@ Result<NodeSummary, Error> write_node(const store::StatePaths& paths, NodeExport
 }
 
 Result<store::Identity, Error> require_identity(const store::StatePaths& paths) {
-  if (!has_identity(paths)) return Fail(not_joined_error(paths));
+  if (!has_identity(paths)) return Fail(runtime::not_joined_error(paths));
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
   auto identity = store::load_identity(*store);
   if (!identity) return Fail(identity.error());
-  if (!*identity) return Fail(not_joined_error(paths));
+  if (!*identity) return Fail(runtime::not_joined_error(paths));
   return std::move(**identity);
 }
 
@@ -352,7 +352,7 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   if (!own) return Fail(own.error());
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
-  const auto config = read_config_text(paths.config_file);
+  const auto config = config::read_config_text(paths.config_file);
   if (!config) return Fail(config.error());
   const auto files = export_files(*store);
   if (!files) return Fail(files.error());
@@ -484,4 +484,4 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   return write_node(paths, *std::move(document));
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -8,7 +8,7 @@
 #include "setup/setup.h"
 #include "store/enrollment.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 // Returns 256 random bits in base64. Errors: kInternal (no entropy).
 Result<std::string, Error> new_shared_secret();
@@ -78,4 +78,4 @@ Result<NodeSummary, Error> restore_node(const store::StatePaths& paths, std::str
 Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::string_view text,
                                         bool force);
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -17,7 +17,7 @@
 #include "store/enrollment.h"
 #include "store/signing_key_file.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 const char* empty_environment(const char*) { return nullptr; }
@@ -79,8 +79,8 @@ TEST_F(Keys, SameSecretYieldsSameNetwork) {
   const NodeSummary alice = init("alice").value();
   EXPECT_FALSE(alice.id.is_hub());
   EXPECT_EQ(init("alice").value().id, alice.id);
-  const auto a = load_startup_state(paths("alice"), empty_environment);
-  const auto h = load_startup_state(paths("hub"), empty_environment);
+  const auto a = runtime::load_startup_state(paths("alice"), empty_environment);
+  const auto h = runtime::load_startup_state(paths("hub"), empty_environment);
   ASSERT_TRUE(a && h);
   EXPECT_EQ(a->identity.enrollment.network, h->identity.enrollment.network);
   ASSERT_TRUE(a->secret_network && h->secret_network);
@@ -111,10 +111,11 @@ TEST_F(Keys, RejectsChangedSecret) {
   make_node_dir("alice", kSecret);
   ASSERT_TRUE(init("alice"));
   write("alice/net.secret", new_shared_secret().value());
-  EXPECT_EQ(load_startup_state(paths("alice"), empty_environment).error().code,
+  EXPECT_EQ(runtime::load_startup_state(paths("alice"), empty_environment).error().code,
             Errc::kWrongNetwork);
   write("alice/ginnel.toml", "");
-  EXPECT_EQ(load_startup_state(paths("alice"), empty_environment).error().code, Errc::kConfigValue);
+  EXPECT_EQ(runtime::load_startup_state(paths("alice"), empty_environment).error().code,
+            Errc::kConfigValue);
 }
 
 TEST_F(Keys, JoinFailsInSharedSecretNetwork) {
@@ -165,7 +166,7 @@ TEST_F(Keys, ExportRestoresSameNodeWithoutOverwriting) {
   EXPECT_EQ(moved->id, id);
   EXPECT_EQ(read("moved/ginnel.toml"), read("alice/ginnel.toml"));
   write("moved/net.secret", kSecret);
-  EXPECT_TRUE(load_startup_state(paths("moved"), empty_environment));
+  EXPECT_TRUE(runtime::load_startup_state(paths("moved"), empty_environment));
   for (const char* invalid : {"", "{}", "[1]", "{\"kind\":\"ginnel node\",\"v\":3}"})
     EXPECT_EQ(restore_node(paths("other"), invalid).error().code, Errc::kKeyUnreadable) << invalid;
 }
@@ -205,14 +206,14 @@ TEST_F(Keys, ReplacingDifferentNodeRequiresForce) {
   const Id other = init_node({paths("other"), true, "", "other", {}, {}, {}})->id;
   EXPECT_EQ(replace_node(paths("other"), text, false).error().code, Errc::kExists);
   {
-    const auto running = load_startup_state(paths("other"), empty_environment);
+    const auto running = runtime::load_startup_state(paths("other"), empty_environment);
     ASSERT_TRUE(running) << running.error().text;
     EXPECT_EQ(running->identity.id(), other);
     EXPECT_EQ(replace_node(paths("other"), text, true).error().code, Errc::kAlreadyRunning);
   }
   EXPECT_EQ(replace_node(paths("other"), text, true)->id, id);
   EXPECT_EQ(read("other/ginnel.toml"), read("hub/ginnel.toml"));
-  EXPECT_TRUE(load_startup_state(paths("other"), empty_environment));
+  EXPECT_TRUE(runtime::load_startup_state(paths("other"), empty_environment));
 }
 
 TEST_F(Keys, RejectsCorruptBackup) {
@@ -266,7 +267,8 @@ TEST_F(Keys, OldStateAndBackupsAreVersionErrors) {
   write("old/state/enrollment.json", R"({"v":1})");
   EXPECT_EQ(init("old", true).error().code, Errc::kVersion);
   EXPECT_EQ(join_node({.paths = paths("old"), .new_identity = true}).error().code, Errc::kVersion);
-  EXPECT_EQ(load_startup_state(paths("old"), empty_environment).error().code, Errc::kVersion);
+  EXPECT_EQ(runtime::load_startup_state(paths("old"), empty_environment).error().code,
+            Errc::kVersion);
   EXPECT_EQ(replace_node(paths("old"), export_node(paths("hub")).value(), true).error().code,
             Errc::kVersion);
   EXPECT_EQ(std::distance(std::filesystem::directory_iterator(paths("old").state), {}), 1);
@@ -279,7 +281,8 @@ TEST_F(Keys, MalformedCertificateStopsStartup) {
   store::Enrollment enrollment = store::load_identity(state("hub")).value()->enrollment;
   enrollment.chain.pop_back();
   ASSERT_TRUE(store::save_enrollment(state("hub"), enrollment));
-  EXPECT_EQ(load_startup_state(paths("hub"), empty_environment).error().code, Errc::kKeyUnreadable);
+  EXPECT_EQ(runtime::load_startup_state(paths("hub"), empty_environment).error().code,
+            Errc::kKeyUnreadable);
 }
 
 TEST_F(Keys, KeyInfoContainsOnlyFingerprints) {
@@ -295,4 +298,4 @@ TEST_F(Keys, KeyInfoContainsOnlyFingerprints) {
 }
 
 }  // namespace
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -18,7 +18,7 @@
 #include "setup/keys.h"
 #include "store/signing_key_file.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 using store::Identity;
 using store::StatePaths;
@@ -80,13 +80,14 @@ Result<NodeDirectory, Error> read_node_directory(const StatePaths& paths) {
   NodeDirectory out;
   std::error_code ignored;
   if (std::filesystem::exists(paths.config_file, ignored)) {
-    const auto file = load_valid_config(paths.config_file, [](const char*) { return nullptr; });
+    const auto file =
+        config::load_valid_config(paths.config_file, [](const char*) { return nullptr; });
     if (!file) return Fail(file.error());
-    const auto text = read_config_text(paths.config_file);
+    const auto text = config::read_config_text(paths.config_file);
     if (!text) return Fail(text.error());
     out.text = *text;
     out.config = file->loaded.config;
-    auto secret_network = read_secret_network(*file);
+    auto secret_network = config::read_secret_network(*file);
     if (!secret_network) return Fail(secret_network.error());
     out.secret_network = *std::move(secret_network);
   }
@@ -123,9 +124,9 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
   if (!store) return Fail(store.error());
   // Write the configuration first, so that an identity never exists without one. Skip an unchanged
   // file, which may be read-only.
-  const auto current = read_config_text(paths.config_file);
+  const auto current = config::read_config_text(paths.config_file);
   if (!current || *current != config_text) {
-    if (auto written = write_config_text(paths.config_file, config_text); !written)
+    if (auto written = config::write_config_text(paths.config_file, config_text); !written)
       return Fail(written.error());
   }
   if (!has_identity(paths)) {
@@ -179,4 +180,4 @@ std::string with_hub_section(std::string text, bool hub) {
   return text + (text.empty() ? "" : "\n") + "[hub]\n";
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -7,7 +7,7 @@
 #include "setup/setup.h"
 #include "store/enrollment.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 // The existing contents. Any part may be missing.
 struct NodeDirectory {
@@ -49,4 +49,4 @@ NodeSummary summarize_identity(const store::Identity& identity);
 // Errors: kInternal.
 Result<Rng, Error> kernel_rng();
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -17,7 +17,7 @@
 #include "runtime/engine/uplinks.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using wire::RejectCode;
@@ -69,7 +69,7 @@ struct ResolvedHubs {
 
 ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& planner) {
   ResolvedHubs out;
-  const path::Nat64 nat64 = discover_nat64();
+  const path::Nat64 nat64 = runtime::discover_nat64();
   for (const wire::TokenHub& hub : token.hubs) {
     auto& endpoints = out.endpoints.emplace_back();
     for (const std::string& name : hub.endpoints) {
@@ -160,10 +160,11 @@ RedeemResult make_redeem_result(const node::JoinResult& outcome, const wire::Tok
 }
 
 // Returns the rules that make each uplink the default, starting with the host's own choice.
-std::vector<io::EgressRules> rules_by_uplink(const UplinkOptions& options) {
-  const auto network = read_host_network();
-  const HostUplinks uplinks =
-      network ? find_uplinks(*network, options).value_or(HostUplinks{}) : HostUplinks{};
+std::vector<io::EgressRules> rules_by_uplink(const runtime::UplinkOptions& options) {
+  const auto network = runtime::read_host_network();
+  const runtime::HostUplinks uplinks =
+      network ? runtime::find_uplinks(*network, options).value_or(runtime::HostUplinks{})
+              : runtime::HostUplinks{};
   std::vector out{uplinks.rules};
   for (std::size_t i = 1; i < uplinks.usable.size(); ++i) {
     auto& by_source = out.emplace_back(uplinks.rules).by_source;
@@ -200,7 +201,7 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
     if (auto started = dialer.start(std::move(planner), egress); !started)
       return Fail(started.error());
   }
-  SocketSink sink(socket, nullptr, dialer.pool());
+  runtime::SocketSink sink(socket, nullptr, dialer.pool());
   auto watched = (*loop)->watch(socket.fd(), {.read = true}, [&](io::Ready) {
     feed_joiner(joiner, kSocket, socket.receive(batch));
   });
@@ -264,4 +265,4 @@ Result<RedeemResult, Error> redeem_token(const RedeemRequest& request) {
   }
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

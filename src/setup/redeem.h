@@ -17,7 +17,7 @@
 #include "proto/wire/token.h"
 #include "runtime/tcp_transport/dial_planner.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 struct RedeemRequest {
   const wire::Token& token;
@@ -45,4 +45,4 @@ struct RedeemResult {
 // (with the hub's reason), kHubUnreachable (with the addresses tried), kCancelled.
 Result<RedeemResult, Error> redeem_token(const RedeemRequest& request);
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

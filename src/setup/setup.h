@@ -13,7 +13,7 @@
 #include "base/instant.h"
 #include "runtime/engine/startup_state.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 
 // The identity that `init` and `join` print.
 struct NodeSummary {
@@ -79,12 +79,12 @@ bool is_ephemeral_token(std::string_view text);
 
 // Enrolls a new identity with an ephemeral token, keeping it only in memory. Reads ginnel.toml if
 // it exists, and writes nothing. Errors: those of join_node(), kConfig*.
-Result<StartupState, Error> join_ephemeral(const JoinOptions& options,
-                                           const GetEnvironment& get_environment);
+Result<runtime::StartupState, Error> join_ephemeral(const JoinOptions& options,
+                                                    const config::GetEnvironment& get_environment);
 // Like join_ephemeral(), but first reserves `options.paths.socket` with a lock file next to it.
 // Also fails with kAlreadyRunning.
-Result<StartupState, Error> join_ephemeral_with_socket(const JoinOptions& options,
-                                                       const GetEnvironment& get_environment);
+Result<runtime::StartupState, Error> join_ephemeral_with_socket(
+    const JoinOptions& options, const config::GetEnvironment& get_environment);
 
 // Removes the hubs that join added to ginnel.toml, so the node can join another network.
 // Hand-written entries (those without a key) are preserved. Errors: kFile, kPermission.
@@ -94,4 +94,4 @@ Result<void, Error> forget_network(const store::StatePaths& paths);
 // nullopt for the first hub and in shared-secret networks.
 std::optional<std::string> reserved_name(const store::StatePaths& paths);
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -15,7 +15,7 @@
 #include "runtime/engine/startup_state.h"
 #include "store/enrollment.h"
 
-namespace ginnel::runtime {
+namespace ginnel::setup {
 namespace {
 
 using testing::HasSubstr;
@@ -61,7 +61,7 @@ TEST_F(Setup, InitCreatesHubWithValidCertificate) {
   EXPECT_EQ(created.network.find_first_not_of("abcdefghijklmnopqrstuvwxyz-"), std::string::npos);
   ASSERT_EQ(created.addresses.size(), 2u);
   EXPECT_THAT(created.addresses[0], testing::StartsWith("10."));
-  const auto state = load_startup_state(paths_, no_environment);
+  const auto state = runtime::load_startup_state(paths_, no_environment);
   ASSERT_TRUE(state);
   const auto& enrollment = state->identity.enrollment;
   const auto verified = node::TrustStore(enrollment.network)
@@ -110,7 +110,7 @@ TEST_F(Setup, InitWritesFlagsToConfig) {
   EXPECT_THAT(toml(), HasSubstr("listen = [\"udp://127.0.0.1:7701\"]"));
   EXPECT_THAT(toml(), HasSubstr("public = \"203.0.113.9:7700\""));
   EXPECT_THAT(toml(), HasSubstr("cidr = \"10.80.0.0/24\""));
-  EXPECT_TRUE(load_startup_state(paths_, no_environment));
+  EXPECT_TRUE(runtime::load_startup_state(paths_, no_environment));
 }
 
 TEST_F(Setup, InitWithoutHubFlagFailsCleanly) {
@@ -193,11 +193,12 @@ TEST_F(Setup, FailedJoinPreservesOldIdentity) {
   JoinOptions options{.paths = paths_, .token = wire::encode_token(token), .name = "a"};
   options.hub = options.new_identity = true;
   options.timeout = 1ms;
-  const auto before = load_startup_state(paths_, no_environment).value().identity.identity.clone();
+  const auto before =
+      runtime::load_startup_state(paths_, no_environment).value().identity.identity.clone();
   EXPECT_THAT(join_node(options).error().text, HasSubstr("root key"));
   std::filesystem::remove(paths_.state / "root.key");
   EXPECT_EQ(join_node(options).error().code, Errc::kHubUnreachable);
-  EXPECT_EQ(load_startup_state(paths_, no_environment).value().identity.identity, before);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).value().identity.identity, before);
 }
 
 // A start script runs `join` and `up` at each boot, and its token file is removed after the first.
@@ -216,38 +217,40 @@ TEST_F(Setup, EnrolledNodeNeedsNoToken) {
 }
 
 TEST_F(Setup, MissingIdentityIsNotJoined) {
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kNotJoined);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kNotJoined);
   write_toml("[node]\n");
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kNotJoined);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kNotJoined);
 }
 
 TEST_F(Setup, StateDirectoryIsExclusive) {
   ASSERT_TRUE(init());
-  const auto first = load_startup_state(paths_, no_environment);
+  const auto first = runtime::load_startup_state(paths_, no_environment);
   ASSERT_TRUE(first);
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kAlreadyRunning);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code,
+            Errc::kAlreadyRunning);
 }
 
 TEST_F(Setup, RejectsCorruptOrMissingKey) {
   ASSERT_TRUE(init());
   const auto key = paths_.state / "session.key";
   std::ofstream(key) << "nonsense\n";
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
   std::filesystem::remove(key);
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
 }
 
 TEST_F(Setup, RejectsWorldReadableKey) {
   ASSERT_TRUE(init());
   io::set_mode(paths_.state / "identity.key", 0644);
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
 }
 
 TEST_F(Setup, RejectsCorruptEnrollment) {
   ASSERT_TRUE(init());
   for (const char* text : {"", "{", "{\"v\":3}", "[]"}) {
     std::ofstream(paths_.state / "enrollment.json", std::ios::binary) << text;
-    EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable)
+    EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code,
+              Errc::kKeyUnreadable)
         << text;
   }
 }
@@ -256,26 +259,26 @@ TEST_F(Setup, RejectsConfigContradictingCertificate) {
   ASSERT_TRUE(init());
   const std::string good = toml();
   const std::string own =
-      load_startup_state(paths_, no_environment).value().identity.enrollment.cidr.text();
+      runtime::load_startup_state(paths_, no_environment).value().identity.enrollment.cidr.text();
   // Pick a range that differs from the network's own, which is random.
   const std::string other = own == "10.77.0.0/16" ? "10.78.0.0/16" : "10.77.0.0/16";
   for (const std::string& text :
        {std::string("[node]\nname = \"other\"\n[hub]\n"), std::string("[node]\nname = \"hub-a\"\n"),
         good + "\n[network]\ncidr = \"" + other + "\"\n"}) {
     write_toml(text);
-    const auto state = load_startup_state(paths_, no_environment);
+    const auto state = runtime::load_startup_state(paths_, no_environment);
     ASSERT_FALSE(state) << text;
     EXPECT_EQ(state.error().code, Errc::kConfigValue) << text;
     EXPECT_FALSE(state.error().hint.empty() && state.error().remedy == Remedy{});
   }
   write_toml(good + "\n[network]\ncidr = \"" + own + "\"\n");
-  EXPECT_TRUE(load_startup_state(paths_, no_environment));
+  EXPECT_TRUE(runtime::load_startup_state(paths_, no_environment));
 }
 
 TEST_F(Setup, ValidatesLogLevelFromEnvironment) {
   ASSERT_TRUE(init());
   const auto loud = [](const char*) { return "loud"; };
-  EXPECT_EQ(load_startup_state(paths_, loud).error().code, Errc::kConfigValue);
+  EXPECT_EQ(runtime::load_startup_state(paths_, loud).error().code, Errc::kConfigValue);
 }
 
 TEST_F(Setup, ValidatesPresharedKeysAtStartup) {
@@ -283,15 +286,15 @@ TEST_F(Setup, ValidatesPresharedKeysAtStartup) {
   std::ofstream(paths_.config_file, std::ios::app)
       << "[[wireguard.peer]]\nname = \"p\"\nallowed_ips = [\"10.66.9.1\"]\npsk_file = \"p.psk\"\n"
          "public_key = \"B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\"\n";
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kFile);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kFile);
   std::ofstream(root_ / "n/p.psk") << "B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\n";
   io::set_mode(root_ / "n/p.psk", 0644);
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kKeyFileMode);
   io::set_mode(root_ / "n/p.psk", 0600);
-  EXPECT_TRUE(load_startup_state(paths_, no_environment));
+  EXPECT_TRUE(runtime::load_startup_state(paths_, no_environment));
   std::ofstream(root_ / "n/p.psk") << "short\n";
-  EXPECT_EQ(load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
+  EXPECT_EQ(runtime::load_startup_state(paths_, no_environment).error().code, Errc::kKeyUnreadable);
 }
 
 }  // namespace
-}  // namespace ginnel::runtime
+}  // namespace ginnel::setup

@@ -5,14 +5,14 @@
 #include "io/file.h"
 #include "store/state_paths.h"
 
-namespace ginnel::runtime {
+namespace ginnel::store {
 
-inline std::filesystem::path ephemeral_lock_path(const store::StatePaths& paths) {
+inline std::filesystem::path ephemeral_lock_path(const StatePaths& paths) {
   return paths.socket.string() + ".lock";
 }
 
 // Fails with kAlreadyRunning while an ephemeral daemon is joining or running. Creates no file.
-inline Result<void, Error> check_no_ephemeral_daemon(const store::StatePaths& paths) {
+inline Result<void, Error> check_no_ephemeral_daemon(const StatePaths& paths) {
   std::error_code ignored;
   if (paths.socket.empty() || !std::filesystem::exists(ephemeral_lock_path(paths), ignored))
     return {};
@@ -22,4 +22,4 @@ inline Result<void, Error> check_no_ephemeral_daemon(const store::StatePaths& pa
       Error{Errc::kAlreadyRunning, lock.error().text, Remedy::kStopDaemonOrChangeDirectory});
 }
 
-}  // namespace ginnel::runtime
+}  // namespace ginnel::store

@@ -119,7 +119,7 @@ Result<void, Error> check_options(const Options& options, const StartupState& st
                       "choose another directory with Options.dir"});
   }
   const auto& hub = state.config.loaded.config.hub;
-  if (options.hub && !hub) return Fail(runtime::not_a_hub_error("Options.hub"));
+  if (options.hub && !hub) return Fail(setup::not_a_hub_error("Options.hub"));
   if (!hub || options.public_address.empty()) return {};
   if (config::format_hub_addresses(hub->public_addresses) == options.public_address) return {};
   return Fail(Error{Errc::kExists, "this hub already exists with a different public address",
@@ -132,12 +132,12 @@ Result<StartupState, Error> create_network(const Options& options, const store::
     return Fail(Error{Errc::kUsage, "Options.network: " + options.network + " is not a valid name",
                       "use 1 to 63 characters from a-z, 0-9 and -"});
   }
-  const auto created = runtime::init_node({.paths = paths,
-                                           .hub = true,
-                                           .network = options.network,
-                                           .name = options.name,
-                                           .listen = addresses.listen,
-                                           .public_address = addresses.public_address});
+  const auto created = setup::init_node({.paths = paths,
+                                         .hub = true,
+                                         .network = options.network,
+                                         .name = options.name,
+                                         .listen = addresses.listen,
+                                         .public_address = addresses.public_address});
   if (!created) return Fail(created.error());
   return prepare(options, paths);
 }
@@ -152,24 +152,23 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
               "pass a token from admin().invite() as Options.token"});
   }
   if (options.name.empty()) {
-    const auto host = runtime::default_node_name();
+    const auto host = setup::default_node_name();
     if (!host) return Fail(Error{host.error().code, host.error().text, "set Options.name"});
   }
-  const runtime::JoinOptions join{.paths = paths,
-                                  .token = options.token,
-                                  .name = effective_name(options),
-                                  .no_tun = true,
-                                  .timeout = std::min(options.timeout, kJoinTimeoutMax),
-                                  .hub = options.hub,
-                                  .listen = addresses.listen,
-                                  .public_address = addresses.public_address,
-                                  .stop = stop};
-  if (runtime::is_ephemeral_token(options.token)) {
-    return options.control_socket
-               ? runtime::join_ephemeral_with_socket(join, non_ginnel_environment)
-               : runtime::join_ephemeral(join, non_ginnel_environment);
+  const setup::JoinOptions join{.paths = paths,
+                                .token = options.token,
+                                .name = effective_name(options),
+                                .no_tun = true,
+                                .timeout = std::min(options.timeout, kJoinTimeoutMax),
+                                .hub = options.hub,
+                                .listen = addresses.listen,
+                                .public_address = addresses.public_address,
+                                .stop = stop};
+  if (setup::is_ephemeral_token(options.token)) {
+    return options.control_socket ? setup::join_ephemeral_with_socket(join, non_ginnel_environment)
+                                  : setup::join_ephemeral(join, non_ginnel_environment);
   }
-  const auto joined = runtime::join_node(join);
+  const auto joined = setup::join_node(join);
   if (!joined) return Fail(joined.error());
   return prepare(options, paths);
 }
@@ -208,7 +207,7 @@ Result<Node, Error> load_and_launch(const Options& options, decltype(&enroll) se
   if (!listen) return Fail(listen.error());
   // The default directory may belong to a permanent node with the same name.
   const bool has_no_directory =
-      set_up == enroll && options.dir.empty() && runtime::is_ephemeral_token(options.token);
+      set_up == enroll && options.dir.empty() && setup::is_ephemeral_token(options.token);
   if (has_no_directory && options.control_socket)
     return Fail(Error{Errc::kUsage, "Options.control_socket needs a directory", "set Options.dir"});
   const auto resolved = has_no_directory ? store::StatePaths() : state_paths(options);

@@ -361,7 +361,7 @@ Outcome run_move_root(Context& context, const Arguments& arguments) {
   const std::string& path = arguments.positional[0];
   if (path == "-")
     return Fail(usage("admin move-root", "an output file is required for private keys"));
-  if (auto moved = runtime::move_root_key(state_paths(context, arguments), path); !moved)
+  if (auto moved = setup::move_root_key(state_paths(context, arguments), path); !moved)
     return Fail(moved.error());
   return print_result(
       context, arguments, {{"path", path}},

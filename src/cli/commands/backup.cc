@@ -14,8 +14,8 @@ namespace {
 
 Result<std::string, Error> export_state(const Context& context, const Arguments& arguments) {
   const store::StatePaths paths = state_paths(context, arguments);
-  return runtime::export_node(paths, [&](const auto& network, const kv::StoreAddress& store) {
-    const auto file = runtime::load_valid_config(paths.config_file, context.get_environment);
+  return setup::export_node(paths, [&](const auto& network, const kv::StoreAddress& store) {
+    const auto file = config::load_valid_config(paths.config_file, context.get_environment);
     return file ? daemon::open_etcd_snapshot(*file, network, store) : nullptr;
   });
 }
@@ -25,7 +25,7 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
     return Fail(usage("hub backup", "an output file is required for private keys"));
   auto text = export_state(context, arguments);
   if (!text) return Fail(text.error());
-  const auto written = runtime::write_backup(arguments.positional[0], *text);
+  const auto written = setup::write_backup(arguments.positional[0], *text);
   crypto::wipe(std::as_writable_bytes(std::span(*text)));
   if (!written) return Fail(written.error());
   note_held_keys(context, arguments, arguments.positional[0]);
@@ -35,8 +35,8 @@ Outcome run_backup(Context& context, const Arguments& arguments) {
 Outcome run_restore(Context& context, const Arguments& arguments) {
   auto bytes = read_node_file(arguments.positional[0]);
   if (!bytes) return Fail(bytes.error());
-  const auto restored = runtime::replace_node(state_paths(context, arguments),
-                                              as_string_view(*bytes), arguments.has("--replace"));
+  const auto restored = setup::replace_node(state_paths(context, arguments), as_string_view(*bytes),
+                                            arguments.has("--replace"));
   if (restored)
     note_exported_store(context, arguments, as_string_view(*bytes), arguments.positional[0]);
   crypto::wipe(*bytes);
@@ -53,7 +53,7 @@ Outcome run_restore(Context& context, const Arguments& arguments) {
 
 Result<ByteVector, Error> read_node_file(const std::string& path) {
   const io::AsInvoker invoker(path);
-  return io::read_file(path, {.bytes_max = runtime::kExportBytesMax, .secret = true});
+  return io::read_file(path, {.bytes_max = setup::kExportBytesMax, .secret = true});
 }
 
 void note_suspended_tokens(const Context& context, const Arguments& arguments) {
@@ -64,7 +64,7 @@ void note_suspended_tokens(const Context& context, const Arguments& arguments) {
 
 void note_exported_store(const Context& context, const Arguments& arguments, std::string_view text,
                          const std::string& path) {
-  const auto rows = runtime::read_exported_store(text);
+  const auto rows = setup::read_exported_store(text);
   if (!rows) return;
   if (rows->empty()) {
     return print_note(context, arguments,
@@ -77,7 +77,7 @@ void note_exported_store(const Context& context, const Arguments& arguments, std
 }
 
 void note_held_keys(const Context& context, const Arguments& arguments, const std::string& holder) {
-  const std::string keys = runtime::held_keys(state_paths(context, arguments)).text();
+  const std::string keys = setup::held_keys(state_paths(context, arguments)).text();
   if (!keys.empty())
     print_note(context, arguments,
                holder + " contains " + keys + ", so whoever can read it controls the network");

@@ -30,16 +30,16 @@ doc::Object problem_json(std::string_view path, const Problem& problem) {
 Result<std::string, Error> read_config_or_empty(const store::StatePaths& paths) {
   std::error_code ignored;
   if (!std::filesystem::exists(paths.config_file, ignored) &&
-      !runtime::check_no_ephemeral_daemon(paths))
+      !store::check_no_ephemeral_daemon(paths))
     return std::string();
-  return runtime::read_config_text(paths.config_file);
+  return config::read_config_text(paths.config_file);
 }
 
-Result<runtime::ConfigFile, Error> load_config(const Context& context, const Arguments& arguments) {
+Result<config::ConfigFile, Error> load_config(const Context& context, const Arguments& arguments) {
   const auto paths = state_paths(context, arguments);
   const auto text = read_config_or_empty(paths);
   if (!text) return Fail(text.error());
-  return runtime::parse_config_file(paths.config_file, *text, context.get_environment);
+  return config::parse_config_file(paths.config_file, *text, context.get_environment);
 }
 
 // Prints one line per problem. With --json, they go into the error document instead.
@@ -65,7 +65,7 @@ Outcome run_check(Context& context, const Arguments& arguments) {
   const std::string path = file->path.string();
   if (!file->loaded.problems.empty())
     return report_invalid(context, arguments, path, file->loaded.problems);
-  if (auto checked = runtime::check_secret_files(*file); !checked) return Fail(checked.error());
+  if (auto checked = config::check_secret_files(*file); !checked) return Fail(checked.error());
   return print_result(context, arguments,
                       {{"path", path}, {"ok", true}, {"problems", doc::Raw{"[]"}}},
                       path + ": ok\n");
@@ -90,7 +90,7 @@ doc::Raw setting_value(const config::Setting& setting) {
 }
 
 int print_all_settings(Context& context, const Arguments& arguments,
-                       const runtime::ConfigFile& file) {
+                       const config::ConfigFile& file) {
   doc::Object values;
   for (const config::Setting& setting : file.loaded.settings)
     values.push_back(
@@ -138,14 +138,14 @@ Result<void, Error> check_certified(const store::StatePaths& paths, const std::s
                                     const std::string& value) {
   const bool is_hub_key = key.starts_with("hub.");
   if (!is_hub_key && key != "node.name" && key != "network.cidr") return {};
-  if (!runtime::has_identity(paths)) return {};
+  if (!setup::has_identity(paths)) return {};
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
   const auto own = store::load_identity(*store);
   if (!own || !*own) return {};
   const store::Enrollment& enrollment = (*own)->enrollment;
   if (is_hub_key && enrollment.role == Role::kPeer)
-    return Fail(runtime::not_a_hub_error("config set " + key));
+    return Fail(setup::not_a_hub_error("config set " + key));
   if (key == "network.cidr" && Prefix::parse(value) != enrollment.cidr) {
     return Fail(Error{Errc::kConfigValue,
                       "config set network.cidr: the network uses " + enrollment.cidr.text() +
@@ -173,7 +173,7 @@ Outcome save_edit(Context& context, const Arguments& arguments, const std::strin
   }
   const bool changed = *edited != text;
   if (changed) {
-    if (auto written = runtime::write_config_text(path, *edited); !written)
+    if (auto written = config::write_config_text(path, *edited); !written)
       return Fail(written.error());
   }
   print_result(context, arguments, {{"changed", changed}, {"key", key}, {"path", path}});

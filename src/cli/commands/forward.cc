@@ -141,8 +141,8 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
 bool is_own_proxy(const Context& context, const Arguments& arguments, const Endpoint& target) {
   std::optional<Endpoint> proxy;
   (void)run_as_owner(context, arguments, [&] {
-    const auto file = runtime::read_config_file(state_paths(context, arguments).config_file,
-                                                context.get_environment);
+    const auto file = config::read_config_file(state_paths(context, arguments).config_file,
+                                               context.get_environment);
     if (file) proxy = file->loaded.config.proxy.listen;
     return to_outcome(file);
   });

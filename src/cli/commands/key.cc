@@ -12,10 +12,10 @@ namespace {
 
 // Like `wg genkey`, does not store the secret in the node's state.
 Outcome run_key_new(Context& context, const Arguments& arguments) {
-  const auto secret = runtime::new_shared_secret();
+  const auto secret = setup::new_shared_secret();
   if (!secret) return Fail(secret.error());
   if (const std::string path = arguments.get("--output"); !path.empty() && path != "-") {
-    if (auto done = runtime::write_private_file(path, *secret + "\n"); !done)
+    if (auto done = setup::write_private_file(path, *secret + "\n"); !done)
       return Fail(done.error());
     return print_result(context, arguments, {{"path", path}});
   }
@@ -29,7 +29,7 @@ Outcome run_key_rotate(Context& context, const Arguments& arguments) {
       [](const auto& key) { return "session key " + key.fingerprint + " of " + key.id + "\n"; });
 }
 
-doc::Object key_info_json(const runtime::KeyInfo& info) {
+doc::Object key_info_json(const setup::KeyInfo& info) {
   return {{"id", info.id.text()},
           {"name", info.name},
           {"network", doc::Object{{"id", info.network},
@@ -44,7 +44,7 @@ doc::Object key_info_json(const runtime::KeyInfo& info) {
                                       {"admin", info.admin}}}};
 }
 
-std::string key_info_text(const runtime::KeyInfo& info) {
+std::string key_info_text(const setup::KeyInfo& info) {
   Table table({"KEY", "FINGERPRINT", "DETAILS"});
   table.add({"identity", info.identity, info.id.text()});
   table.add({"session", info.session,
@@ -60,8 +60,8 @@ std::string key_info_text(const runtime::KeyInfo& info) {
 
 std::optional<Outcome> show_node_keys(Context& context, const Arguments& arguments) {
   const auto paths = state_paths(context, arguments);
-  if (!runtime::has_identity(paths)) return std::nullopt;
-  const auto info = runtime::key_info(paths);
+  if (!setup::has_identity(paths)) return std::nullopt;
+  const auto info = setup::key_info(paths);
   if (!info) return Outcome(Fail(info.error()));
   return Outcome(print_result(context, arguments, key_info_json(*info), key_info_text(*info)));
 }

@@ -186,9 +186,9 @@ Outcome run_kv_move(Context& context, const Arguments& arguments) {
 }
 
 Result<kv::Entries, Error> read_backup_rows(const std::string& path) {
-  auto bytes = io::read_file(path, {.bytes_max = runtime::kExportBytesMax, .secret = true});
+  auto bytes = io::read_file(path, {.bytes_max = setup::kExportBytesMax, .secret = true});
   if (!bytes) return Fail(bytes.error());
-  auto rows = runtime::read_exported_store(as_string_view(*bytes));
+  auto rows = setup::read_exported_store(as_string_view(*bytes));
   crypto::wipe(*bytes);
   return rows;
 }

@@ -71,7 +71,7 @@ void print_next_step(Context& context, const Arguments& arguments, std::string_v
 }
 
 // Scripts capture the Id from stdout; the description for people goes to stderr.
-int print_summary(Context& context, const Arguments& arguments, const runtime::NodeSummary& summary,
+int print_summary(Context& context, const Arguments& arguments, const setup::NodeSummary& summary,
                   std::string_view action, std::string_view next_command) {
   const doc::Object document{{"changed", summary.changed},
                              {"id", summary.id.text()},
@@ -93,8 +93,7 @@ int print_summary(Context& context, const Arguments& arguments, const runtime::N
 }
 
 Outcome init_first_hub(Context& context, const Arguments& arguments, Bytes file) {
-  const auto created =
-      runtime::init_first_hub(state_paths(context, arguments), as_string_view(file));
+  const auto created = setup::init_first_hub(state_paths(context, arguments), as_string_view(file));
   crypto::wipe(file);
   if (!created) return Fail(created.error());
   print_note(context, arguments,
@@ -106,10 +105,9 @@ Outcome init_first_hub(Context& context, const Arguments& arguments, Bytes file)
 Outcome restore(Context& context, const Arguments& arguments) {
   auto bytes = read_node_file(arguments.get("--from"));
   if (!bytes) return Fail(bytes.error());
-  if (runtime::is_first_hub_file(as_string_view(*bytes)))
+  if (setup::is_first_hub_file(as_string_view(*bytes)))
     return init_first_hub(context, arguments, *bytes);
-  const auto created =
-      runtime::restore_node(state_paths(context, arguments), as_string_view(*bytes));
+  const auto created = setup::restore_node(state_paths(context, arguments), as_string_view(*bytes));
   if (created)
     note_exported_store(context, arguments, as_string_view(*bytes), arguments.get("--from"));
   crypto::wipe(*bytes);
@@ -129,15 +127,15 @@ Outcome run_init(Context& context, const Arguments& arguments) {
   for (const auto* text : {&name, &network, &hub_name, &public_address})
     if (!*text) return Fail(text->error());
   if (!listen) return Fail(listen.error());
-  runtime::InitOptions options{state_paths(context, arguments),
-                               arguments.has("--hub"),
-                               *network,
-                               *name,
-                               *listen,
-                               *public_address,
-                               std::nullopt,
-                               arguments.get("--first-hub"),
-                               hub_name->empty() ? "hub" : *hub_name};
+  setup::InitOptions options{state_paths(context, arguments),
+                             arguments.has("--hub"),
+                             *network,
+                             *name,
+                             *listen,
+                             *public_address,
+                             std::nullopt,
+                             arguments.get("--first-hub"),
+                             hub_name->empty() ? "hub" : *hub_name};
   if (arguments.has("--first-hub") && (options.first_hub_file.empty() || public_address->empty()))
     return Fail(usage("init", "--first-hub requires a file, and the hub's address in --public"));
   if (arguments.has("--hub-name") && !arguments.has("--first-hub"))
@@ -148,7 +146,7 @@ Outcome run_init(Context& context, const Arguments& arguments) {
     if (!cidr || !cidr->address.is_v4() || cidr->length < 96 + 8 || cidr->length > 96 + 30)
       return Fail(usage("init", "--cidr must be an IPv4 range from /8 to /30"));
   }
-  const auto created = runtime::init_node(options);
+  const auto created = setup::init_node(options);
   if (!created) return Fail(created.error());
   if (arguments.has("--first-hub"))
     print_note(context, arguments,
@@ -247,7 +245,7 @@ Result<local_api::Client, Error> connect_to_own_node(const store::StatePaths& pa
 // `join` on a running member succeeds unless its hubs permanently reject it. A daemon that has just
 // started needs this long to find out.
 constexpr Nanoseconds kMembershipCheckTimeout = 3s;
-Result<void, Error> check_membership(const runtime::JoinOptions& options) {
+Result<void, Error> check_membership(const setup::JoinOptions& options) {
   auto daemon = connect_to_own_node(options.paths);
   if (!daemon) return Fail(daemon.error());
   const Nanoseconds timeout = std::min(options.timeout, kMembershipCheckTimeout);
@@ -277,7 +275,7 @@ Error positional_token_error(const std::string& arg) {
 }
 
 // Parses the flags that `join` and `up` share.
-Result<runtime::JoinOptions, Error> join_options(Context& context, const Arguments& arguments) {
+Result<setup::JoinOptions, Error> join_options(Context& context, const Arguments& arguments) {
   const std::string& command = arguments.command;
   if (auto fits = check_socket_path(context, arguments); !fits) return Fail(fits.error());
   const auto name = name_flag(arguments, "--name", command);
@@ -294,17 +292,17 @@ Result<runtime::JoinOptions, Error> join_options(Context& context, const Argumen
   const auto on_note = [&context, &arguments](const std::string& text) {
     print_note(context, arguments, text);
   };
-  return runtime::JoinOptions{.paths = paths,
-                              .token = read_token(context, arguments),
-                              .name = *name,
-                              .no_tun = arguments.has("--no-tun"),
-                              .timeout = timeout->value_or(15s),
-                              .hub = arguments.has("--hub"),
-                              .listen = *listen,
-                              .public_address = *public_address,
-                              .new_identity = arguments.has("--new-identity"),
-                              .running = connect_to_own_node(paths).has_value(),
-                              .on_progress = on_note};
+  return setup::JoinOptions{.paths = paths,
+                            .token = read_token(context, arguments),
+                            .name = *name,
+                            .no_tun = arguments.has("--no-tun"),
+                            .timeout = timeout->value_or(15s),
+                            .hub = arguments.has("--hub"),
+                            .listen = *listen,
+                            .public_address = *public_address,
+                            .new_identity = arguments.has("--new-identity"),
+                            .running = connect_to_own_node(paths).has_value(),
+                            .on_progress = on_note};
 }
 
 void warn_if_named_differently(Context& context, const Arguments& arguments,
@@ -353,7 +351,7 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
               << render_health(status->health, {});
   const bool is_lone_hub =
       status->peers.empty() && std::ranges::count(status->hubs, self.id, &doc::Hub::id) > 0;
-  const bool can_invite = runtime::held_keys(state_paths(context, arguments)).admin;
+  const bool can_invite = setup::held_keys(state_paths(context, arguments)).admin;
   print_next_step(context, arguments, is_lone_hub && can_invite ? "invite" : "status");
 }
 
@@ -374,7 +372,7 @@ void wait_until_usable(const Context& context, const Arguments& arguments) {
 bool wants_join(const Context& context, const Arguments& arguments) {
   const bool has_join_flag = arguments.flags.size() > arguments.flags.count("--foreground");
   return has_join_flag || (!token_variable(context).empty() &&
-                           !runtime::has_identity(state_paths(context, arguments)));
+                           !setup::has_identity(state_paths(context, arguments)));
 }
 
 // Returns true if the enrollment or the configuration changed. An ephemeral node has nowhere to
@@ -384,9 +382,9 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
   if (!wants_join(context, arguments)) return false;
   auto options = join_options(context, arguments);
   if (!options) return Fail(options.error());
-  if (!runtime::has_identity(options->paths)) {
+  if (!setup::has_identity(options->paths)) {
     // A node that runs without a stored identity is ephemeral too.
-    if (options->token ? runtime::is_ephemeral_token(*options->token) : options->running) {
+    if (options->token ? setup::is_ephemeral_token(*options->token) : options->running) {
       start.ephemeral = *std::move(options);
       return false;
     }

@@ -67,7 +67,7 @@ Result<void, Error> check_unlocked(const store::StatePaths& paths) {
     return Fail(Error{Errc::kAlreadyRunning, locked.text + ", but has no control socket",
                       "stop that process"});
   };
-  if (auto unused = runtime::check_no_ephemeral_daemon(paths); !unused)
+  if (auto unused = store::check_no_ephemeral_daemon(paths); !unused)
     return no_socket(unused.error());
   std::error_code ignored;
   if (!std::filesystem::exists(paths.state / "lock", ignored)) return {};
@@ -161,7 +161,7 @@ std::optional<Error> release_name(const Context& context, const Arguments& argum
   const auto freed = call_daemon(context, arguments, {"POST", "/v1/forget"});
   if (freed) return std::nullopt;
   if (freed.error().code != Errc::kNotRunning) return freed.error();
-  const auto name = runtime::reserved_name(state_paths(context, arguments));
+  const auto name = setup::reserved_name(state_paths(context, arguments));
   if (!name) return std::nullopt;
   return Error{
       Errc::kNotRunning,
@@ -174,11 +174,11 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (auto checked = store::check_state_version(paths.state); !checked)
     return Fail(checked.error());
   const bool forget = arguments.has("--forget");
-  if (forget && runtime::holds_store_data(paths))
+  if (forget && setup::holds_store_data(paths))
     return Fail(Error{Errc::kConflict, "leave: this hub holds the network's key-value store",
                       "keep it with `ginnel kv move HUB`, or discard it by deleting " +
                           (paths.state / "kv-*").string()});
-  if (auto checked = runtime::check_no_root_key(paths); forget && !checked)
+  if (auto checked = setup::check_no_root_key(paths); forget && !checked)
     return Fail(checked.error());
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
@@ -188,7 +188,7 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (!forget) return report_stopped(context, arguments, *left);
   if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
   if (io::is_missing(paths.state)) return report_stopped(context, arguments, *left);
-  if (const auto forgotten = runtime::forget_network(paths); !forgotten)
+  if (const auto forgotten = setup::forget_network(paths); !forgotten)
     return Fail(forgotten.error());
   const auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());

@@ -248,7 +248,7 @@ TEST(CheckState, UnrestoredHostChangeIsError) {
 
 TEST(HubKeysCheck, WarnsOnlyOnHubWithEitherKey) {
   NodeFacts node;
-  for (const runtime::HeldKeys keys : {runtime::HeldKeys{.root = true}, {.admin = true}}) {
+  for (const setup::HeldKeys keys : {setup::HeldKeys{.root = true}, {.admin = true}}) {
     node.keys = keys;
     node.hub = false;
     EXPECT_EQ(check_hub_keys(node).severity, Severity::kOk);

@@ -10,7 +10,7 @@ namespace ginnel::diagnostics {
 
 struct DoctorOptions {
   store::StatePaths paths;
-  runtime::GetEnvironment get_environment;
+  config::GetEnvironment get_environment;
   Daemon daemon;  // unset if the daemon is not running
   // Fix sysctls and file modes and clean up after killed nodes. Nothing else is modified.
   bool fix = false;

@@ -35,10 +35,10 @@ void inspect_modes(NodeFacts& facts, const fs::path& state) {
 }
 
 void read_config(NodeFacts& facts, const store::StatePaths& paths,
-                 const runtime::GetEnvironment& get_environment) {
+                 const config::GetEnvironment& get_environment) {
   std::error_code ec;
   if (!fs::exists(paths.config_file, ec) && !ec) return;  // access errors are reported below
-  auto file = runtime::load_valid_config(paths.config_file, get_environment);
+  auto file = config::load_valid_config(paths.config_file, get_environment);
   if (file) {
     facts.config = file->loaded.config;
     const auto& hub = facts.config.hub;
@@ -112,8 +112,8 @@ void read_identity(NodeFacts& facts, const store::StatePaths& paths) {
   facts.cidr = (*own)->enrollment.cidr;
   facts.addresses = (*own)->addresses();
   read_port(facts, *store);
-  facts.keys = runtime::held_keys(paths);
-  const records::Authority authority = runtime::read_authority(*store, **own);
+  facts.keys = setup::held_keys(paths);
+  const records::Authority authority = setup::read_authority(*store, **own);
   add_configured_hubs(facts, **own, authority);
   add_learned_hubs(facts, (*own)->id(), authority);
 }
@@ -121,7 +121,7 @@ void read_identity(NodeFacts& facts, const store::StatePaths& paths) {
 }  // namespace
 
 NodeFacts read_node_facts(const store::StatePaths& paths,
-                          const runtime::GetEnvironment& get_environment) {
+                          const config::GetEnvironment& get_environment) {
   NodeFacts out;
   read_config(out, paths, get_environment);
   out.cidr = out.config.network.cidr;

@@ -36,7 +36,7 @@ struct NodeFacts {
   std::optional<Error> identity_error;     // unset if readable or missing
   bool joined = false;
   bool hub = false;
-  runtime::HeldKeys keys;
+  setup::HeldKeys keys;
   bool kill_switch_blocks = false;
   std::optional<Error> foreign_kill_switch;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
@@ -48,7 +48,7 @@ struct NodeFacts {
 };
 
 NodeFacts read_node_facts(const store::StatePaths& paths,
-                          const runtime::GetEnvironment& get_environment);
+                          const config::GetEnvironment& get_environment);
 
 // Removes group and other permissions. Errors: kPermission, kFile.
 Result<void, Error> restrict_permissions(const InsecureFile& file);

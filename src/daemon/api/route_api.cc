@@ -381,7 +381,7 @@ void RouteApi::start_change() {
 
 Result<RouteApi::Rewrite, Error> RouteApi::plan_rewrite(const Routes& routes) const {
   const std::filesystem::path& path = daemon_.config_path();
-  auto text = runtime::read_config_text(path);
+  auto text = config::read_config_text(path);
   // An ephemeral node can run without the file.
   std::error_code error;
   if (daemon_.store().is_discarding() && !std::filesystem::exists(path, error) && !error)
@@ -422,9 +422,9 @@ void RouteApi::write_config(Rewrite rewrite, Done done) {
   const auto write = [path = daemon_.config_path(), rewrite = std::move(rewrite)]() -> EditResult {
     // The change may have waited for the disk or for nft, and the user may have edited the file
     // since it was read. That edit must not be lost.
-    if (runtime::read_config_text(path).value_or(std::string()) != rewrite.before)
+    if (config::read_config_text(path).value_or(std::string()) != rewrite.before)
       return Fail(Error{Errc::kConflict, path.string() + " was edited meanwhile", "try again"});
-    return runtime::write_config_text(path, rewrite.after);
+    return config::write_config_text(path, rewrite.after);
   };
   daemon_.engine().disk().run(write, std::move(done));
 }

@@ -15,10 +15,10 @@ constexpr std::size_t kEtcdPrefixDigits = 16;
 constexpr Nanoseconds kStoreRequestTimeout = 2s;
 constexpr Nanoseconds kSnapshotRequestTimeout = 10s;
 
-etcd::Transport::Options transport_options(const runtime::ConfigFile& file) {
+etcd::Transport::Options transport_options(const config::ConfigFile& file) {
   const config::Config::Etcd& settings = file.loaded.config.hub->etcd;
   const auto path = [&](const std::string& name) {
-    return name.empty() ? name : runtime::resolve_config_path(file, name).string();
+    return name.empty() ? name : config::resolve_config_path(file, name).string();
   };
   return {.urls = settings.urls,
           .ca_file = path(settings.ca_file),
@@ -46,7 +46,7 @@ std::unique_ptr<kv::Storage> open_etcd_storage(etcd::Transport::Options options,
 
 }  // namespace
 
-std::unique_ptr<kv::Storage> open_etcd_snapshot(const runtime::ConfigFile& file,
+std::unique_ptr<kv::Storage> open_etcd_snapshot(const config::ConfigFile& file,
                                                 const crypto::NetworkPublic& network,
                                                 const records::StoreAddress& store) {
   if (!file.loaded.config.hub || file.loaded.config.hub->etcd.urls.empty()) return nullptr;

@@ -10,7 +10,7 @@ class Storage;
 namespace ginnel::daemon {
 
 /// For a backup. Returns null unless hub.etcd is set. Thread-safe.
-std::unique_ptr<kv::Storage> open_etcd_snapshot(const runtime::ConfigFile& file,
+std::unique_ptr<kv::Storage> open_etcd_snapshot(const config::ConfigFile& file,
                                                 const crypto::NetworkPublic& network,
                                                 const records::StoreAddress& store);
 

@@ -30,7 +30,7 @@ bool wants_kill_switch(const std::filesystem::path& state_directory, const confi
 }
 
 std::vector<runtime::HubSource> startup_hubs(const config::Config& config,
-                                             const runtime::JoinOptions* join) {
+                                             const setup::JoinOptions* join) {
   auto out = runtime::hub_sources(config, store::Enrollment());
   if (!join || !join->token) return out;
   if (const auto token = wire::parse_token(*join->token)) {
@@ -77,7 +77,7 @@ Result<void, Error> KillSwitch::unload() {
 }
 
 Result<void, Error> KillSwitch::block(Purpose purpose, const config::Config& config,
-                                      const runtime::GetEnvironment& get_environment,
+                                      const config::GetEnvironment& get_environment,
                                       const JoinProgress& join) {
   const bool must_connect = purpose == Purpose::kConnect;
   // The table that a tunnel has left also covers the accepted subnets.
@@ -149,9 +149,9 @@ Repair KillSwitch::take_repair() {
 }
 
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
-                                                 const runtime::GetEnvironment& get_environment,
+                                                 const config::GetEnvironment& get_environment,
                                                  const JoinProgress& join) {
-  const auto file = runtime::read_config_file(paths.config_file, get_environment);
+  const auto file = config::read_config_file(paths.config_file, get_environment);
   const config::Config config = file ? file->loaded.config : config::Config();
   const bool is_valid = file && file->loaded.problems.empty();
   const bool is_wanted = wants_kill_switch(paths.state, config, is_valid);
@@ -160,7 +160,7 @@ Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
   if (is_unreadable && !is_wanted && io::AsOwner::is_active()) return Fail(file.error());
   const bool is_turned_off = is_valid && !config.routes.kill_switch;
   if (!is_wanted && !(is_turned_off && KillSwitch(paths.state).is_blocking())) return false;
-  if (!runtime::check_no_ephemeral_daemon(paths)) return false;
+  if (!store::check_no_ephemeral_daemon(paths)) return false;
   (void)io::make_directory(paths.state, 0700);  // an ephemeral node may have none
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
@@ -176,12 +176,12 @@ Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
   return is_wanted;
 }
 
-Result<runtime::NodeSummary, Error> join_behind_kill_switch(
-    const runtime::JoinOptions& options, const runtime::GetEnvironment& get_environment) {
-  if (!KillSwitch(options.paths.state).is_blocking()) return runtime::join_node(options);
+Result<setup::NodeSummary, Error> join_behind_kill_switch(
+    const setup::JoinOptions& options, const config::GetEnvironment& get_environment) {
+  if (!KillSwitch(options.paths.state).is_blocking()) return setup::join_node(options);
   // If this fails, the earlier table remains, which may suffice.
   (void)block_internet_if_configured(options.paths, get_environment, {&options});
-  auto joined = runtime::join_node(options);
+  auto joined = setup::join_node(options);
   JoinProgress outcome;
   if (!joined) outcome = {&options, joined.error().code};
   (void)block_internet_if_configured(options.paths, get_environment, outcome);

@@ -16,8 +16,8 @@ inline constexpr const char* kKillSwitchNote =
 
 // An attempt to enroll, which needs further exceptions.
 struct JoinProgress {
-  const runtime::JoinOptions* options = nullptr;  // null if the node is not enrolling
-  std::optional<Errc> failure{};                  // unset before the attempt
+  const setup::JoinOptions* options = nullptr;  // null if the node is not enrolling
+  std::optional<Errc> failure{};                // unset before the attempt
 };
 
 // A node's kill switch: an nftables table, a copy of it in a file, and unreachable routes.
@@ -34,7 +34,7 @@ class KillSwitch {
   // them, unless nft fails.
   enum class Purpose : std::uint8_t { kStayDown, kConnect };
   Result<void, Error> block(Purpose purpose, const config::Config& config,
-                            const runtime::GetEnvironment& get_environment,
+                            const config::GetEnvironment& get_environment,
                             const JoinProgress& join = {});
   Result<void, Error> lift();
 
@@ -65,10 +65,10 @@ class KillSwitch {
 // configuration is invalid, it also counts that the kill switch was last on. Lifts one that was
 // turned off. Errors: as KillSwitch.
 Result<bool, Error> block_internet_if_configured(const store::StatePaths& paths,
-                                                 const runtime::GetEnvironment& get_environment,
+                                                 const config::GetEnvironment& get_environment,
                                                  const JoinProgress& join = {});
-// Like runtime::join_node(), but makes an active kill switch let through what enrollment needs.
-Result<runtime::NodeSummary, Error> join_behind_kill_switch(
-    const runtime::JoinOptions& options, const runtime::GetEnvironment& get_environment);
+// Like setup::join_node(), but makes an active kill switch let through what enrollment needs.
+Result<setup::NodeSummary, Error> join_behind_kill_switch(
+    const setup::JoinOptions& options, const config::GetEnvironment& get_environment);
 
 }  // namespace ginnel::daemon

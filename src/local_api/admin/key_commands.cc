@@ -47,7 +47,7 @@ Result<NewKey, Error> prepare_new_key(runtime::Engine& engine, const std::string
   if (read_appointed_key(engine))
     return Fail(Error{Errc::kWouldBlock, "the previous admin key is still being installed",
                       Remedy::kDiagnoseHost});
-  auto rng = runtime::kernel_rng();
+  auto rng = setup::kernel_rng();
   if (!rng) return Fail(rng.error());
   // Shared, because a job must be copyable.
   const auto secret = std::make_shared<records::SigningKey>(records::SigningKey::generate(*rng));

@@ -225,7 +225,8 @@ node::Config Engine::core_config() const {
     client.keepalive_seconds = peer.keepalive_seconds;
     if (peer.endpoint) client.endpoint = peer.endpoint->endpoint();
     if (peer.psk_file.empty()) continue;
-    const auto key = read_preshared_key(resolve_config_path(startup_state_.config, peer.psk_file));
+    const auto key = config::read_preshared_key(
+        config::resolve_config_path(startup_state_.config, peer.psk_file));
     if (!key) continue;
     auto& bytes = client.preshared.emplace();
     std::ranges::copy(key->bytes(), bytes.begin());
@@ -522,8 +523,8 @@ Result<config::ReloadPlan, Error> Engine::reload() {
   const bool runs_without_file = startup_state_.store.is_discarding() &&
                                  !std::filesystem::exists(config_path, error) && !error;
   const auto file = runs_without_file
-                        ? parse_config_file(config_path, "", startup_state_.get_environment)
-                        : load_valid_config(config_path, startup_state_.get_environment);
+                        ? config::parse_config_file(config_path, "", startup_state_.get_environment)
+                        : config::load_valid_config(config_path, startup_state_.get_environment);
   if (!file) return Fail(file.error());
   auto plan = config::apply_reload(startup_state_.config.loaded, file->loaded);
   // An ephemeral node does not save the settings that joining has added.

@@ -20,7 +20,7 @@ Error lock_error(Error error) {
 
 // The name, role and address range are fixed at enrollment; other nodes would reject different
 // values.
-Result<void, Error> check_matches_enrollment(const ConfigFile& file,
+Result<void, Error> check_matches_enrollment(const config::ConfigFile& file,
                                              const store::Enrollment& enrollment) {
   const config::Config& config = file.loaded.config;
   const auto mismatch = [&](const std::string& text, auto advice) {
@@ -46,14 +46,14 @@ Result<void, Error> check_matches_enrollment(const ConfigFile& file,
 
 // Returns nullopt if the node enrolled with a token.
 Result<std::optional<wire::SharedSecretKeys>, Error> load_secret_network(
-    const ConfigFile& file, const store::Enrollment& enrollment) {
+    const config::ConfigFile& file, const store::Enrollment& enrollment) {
   if (enrollment.uses_shared_secret && file.loaded.config.network.secret_file.empty()) {
     return Fail(Error{Errc::kConfigValue,
                       file.path.string() +
                           ": network.secret_file is missing, but this network uses a shared secret",
                       "restore the setting"});
   }
-  auto network = read_secret_network(file);
+  auto network = config::read_secret_network(file);
   if (!network || !*network) return network;
   if (enrollment.uses_shared_secret &&
       crypto::derive_public_key((*network)->key) == enrollment.network)
@@ -73,16 +73,16 @@ Result<io::LockFile, Error> acquire_node_lock(const std::filesystem::path& path)
 }
 
 Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
-                                               const GetEnvironment& get_environment) {
+                                               const config::GetEnvironment& get_environment) {
   std::error_code ignored;
   // Problems in the file are reported first, because correcting them may be enough.
-  auto config = load_valid_config(paths.config_file, get_environment);
+  auto config = config::load_valid_config(paths.config_file, get_environment);
   const bool missing = !config && config.error().code == Errc::kFile &&
                        !std::filesystem::exists(paths.config_file, ignored);
   if (!config && !missing) return Fail(config.error());
   if (missing || !std::filesystem::exists(paths.state, ignored))
     return Fail(not_joined_error(paths));
-  if (auto checked = check_secret_files(*config); !checked) return Fail(checked.error());
+  if (auto checked = config::check_secret_files(*config); !checked) return Fail(checked.error());
   auto store = store::StateStore::open(paths.state);
   if (!store) return Fail(store.error());
   auto identity = store::load_identity(*store);
@@ -92,7 +92,7 @@ Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
     return Fail(checked.error());
   auto secret_network = load_secret_network(*config, (*identity)->enrollment);
   if (!secret_network) return Fail(secret_network.error());
-  if (auto unused = check_no_ephemeral_daemon(paths); !unused) return Fail(unused.error());
+  if (auto unused = store::check_no_ephemeral_daemon(paths); !unused) return Fail(unused.error());
   auto lock = acquire_node_lock(paths.state / "lock");
   if (!lock) return Fail(lock.error());
   return StartupState{std::move(*lock),   std::move(*store),          std::move(**identity),

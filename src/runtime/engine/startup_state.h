@@ -12,9 +12,9 @@ struct StartupState {
   std::optional<io::LockFile> lock;  // one process per state directory or control socket
   store::StateStore store;
   store::Identity identity;
-  ConfigFile config;
+  config::ConfigFile config;
   std::optional<wire::SharedSecretKeys> secret_network;  // shared-secret networks only
-  GetEnvironment get_environment;                        // for reloads
+  config::GetEnvironment get_environment;                // for reloads
   std::size_t receive_buffer_bytes = 0;  // of the main socket; 0 selects the default
 };
 
@@ -26,6 +26,6 @@ Result<io::LockFile, Error> acquire_node_lock(const std::filesystem::path& path)
 // Errors: kNotJoined, kAlreadyRunning, kKeyUnreadable, kKeyFileMode, kConfig* (the text lists every
 // problem), kSecretWeak, kWrongNetwork (the secret belongs to another network), kPermission, kFile.
 Result<StartupState, Error> load_startup_state(const store::StatePaths& paths,
-                                               const GetEnvironment& get_environment);
+                                               const config::GetEnvironment& get_environment);
 
 }  // namespace ginnel::runtime

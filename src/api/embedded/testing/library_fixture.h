@@ -21,7 +21,7 @@ class Library : public ::testing::TestWithParam<Loop> {
     const auto no_environment = [](const char*) -> const char* { return nullptr; };
     const auto paths = store::resolve_state_paths({.dir = dir_, .get_environment = no_environment});
     const auto initialized =
-        runtime::init_node({.paths = paths, .hub = true, .name = std::string(kName)});
+        setup::init_node({.paths = paths, .hub = true, .name = std::string(kName)});
     ASSERT_TRUE(initialized) << initialized.error().text;
     node_ = open().value();
   }

@@ -114,7 +114,7 @@ Target make_hub_target(const Options& options, Seeds& seeds, Rng& rng) {
   const auto token = wire::parse_token(text);
   if (!token) die("no token in " + options.token_file);
   node::LocalIdentity own = node::make_identity(Role::kPeer, token->network, rng);
-  const auto joined = value_or_die(runtime::redeem_token(
+  const auto joined = value_or_die(setup::redeem_token(
       {.token = *token, .identity = own.identity, .session = own.session, .name = "insider"}));
   own.chain = joined.chain;
   Target target{.name = "hub",
