@@ -111,7 +111,7 @@ Result<void, Error> Daemon::open() {
   if (const auto stored = store().get(kShortNamesRecord); stored && *stored)
     short_names_ = **stored;
   admin_.emplace(engine_);
-  overlay_dns_.open_relay([this] { return next_call_id(); });
+  overlay_dns_.open_relay();
   if (auto done = open_tun(); !done) return done;
   if (auto done = open_tcp_switch(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : tcp_switch_->stack_device();
@@ -121,7 +121,9 @@ Result<void, Error> Daemon::open() {
   if (!plane) return Fail(plane.error());
   (*plane)->on_device_gone([this] { on_tun_deleted(); });
   if (auto done = engine_.start_forwarding(*std::move(plane)); !done) return done;
-  control_ = std::make_unique<ControlSocket>(*this, socket_path_);
+  const ApiSources sources{engine_,      *admin_,    overlay_dns_, *tcp_switch_, rates_,
+                           event_lines_, log_lines_, *this,        *this};
+  control_ = std::make_unique<ControlSocket>(sources, socket_path_);
   if (auto done = control_->open(); !done) return done;
   if (auto done = start_reconcilers(); !done) return done;
   open_routes();
@@ -162,19 +164,12 @@ Daemon::Exit Daemon::run() {
   return exit_.value_or(Exit::kStop);
 }
 
-void Daemon::on_disconnect(const local_api::Responder& caller, std::function<void()> task) {
-  caller.on_cancelled([this, &loop = loop(), task = std::move(task)] {
-    loop.post_unbounded([this, task] {
-      task();
-      pump();
-    });
-  });
-}
-
 void Daemon::after_lookup(node::Lookup lookup, const std::function<void()>& task) {
   const auto post = [this, task](Instant) { loop().post_unbounded(task); };
   if (!lookups_.defer(node().lookups(), io::now(), std::move(lookup), post)) task();
 }
+
+Result<std::string, Error> Daemon::web_ui_url() const { return web_ui_->admin_url(); }
 
 void Daemon::log_start() const {
   const node::PeerRecord& self = node().self();
@@ -203,7 +198,7 @@ void Daemon::reload_on_signal() {
     spdlog::error("reload: {} [{}]", plan.error().text, code_name(plan.error().code));
     return;
   }
-  pump();  // the forwarding threads must know of a new route before the firewall does
+  engine_.pump();  // the forwarding threads must know of a new route before the firewall does
   for (const std::string& key : plan->changed) spdlog::info("reload: {} changed", key);
   for (const std::string& key : plan->restart) spdlog::warn("reload: {} needs a restart", key);
 }
@@ -229,7 +224,7 @@ Result<void, Error> Daemon::open_tun() {
   }
   options.queues = engine_.queues();
   options.yields_to_lan = !config.routes.kill_switch;
-  if (config.tun.mtu) options.mtu_bytes = *config.tun.mtu;
+  options.mtu_bytes = tun_mtu(config);
   const store::StateStore& store = engine_.startup_state().store;
   if (const auto name = store.get(kDeviceState); name && *name)
     options.name = as_string_view(**name);
@@ -276,7 +271,7 @@ Result<void, Error> Daemon::open_tcp_switch() {
   const auto log_failure = [](const std::string& reason) {
     spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
   };
-  port_streams_ = std::make_unique<PortStreams>(*this);
+  port_streams_ = std::make_unique<PortStreams>(engine_, tcp_switch_, is_userspace());
   auto started = tcp_switch::TcpSwitch::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
                                                open_stream, is_member, send_packet, log_failure});
   if (!started) return Fail(started.error());
@@ -300,11 +295,6 @@ void Daemon::apply_policy() {
   update_network();
   if (is_userspace()) update_tcp_switch();
   names_changed();
-}
-
-bool Daemon::is_userspace_peer(const Id& peer) const {
-  const auto member = node().cluster().member(peer);
-  return member && tun_tag_.is_set_on(*member);
 }
 
 // Linux accepts packets for an address on any interface, so the firewall must come first.
@@ -724,8 +714,7 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   for (const std::string& problem : host_problems())
     out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
   if (web_ui_) web_ui_->describe(out);
-  const config::Config& config = engine_.config();
-  out.mtu = config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);
+  out.mtu = tun_mtu(config());
   return out;
 }
 

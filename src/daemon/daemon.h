@@ -8,6 +8,7 @@
 #pragma once
 #include <memory>
 
+#include "daemon/api/daemon_services.h"
 #include "daemon/dns/name_publisher.h"
 #include "daemon/etcd/etcd_backend.h"
 #include "daemon/log/log.h"
@@ -35,7 +36,7 @@ class ControlSocket;
 class NodeWebUi;
 class PortStreams;
 
-class Daemon {
+class Daemon final : HostView, DaemonControl {
  public:
   // `log` holds the lines that `ginnel log` reads.
   Daemon(runtime::StartupState prepared, std::filesystem::path socket,
@@ -51,65 +52,34 @@ class Daemon {
   enum class Exit : std::uint8_t { kStop, kRestart };
   Exit run();
 
-  // For local API handlers, on the event loop thread:
-  runtime::Engine& engine() { return engine_; }
-  const runtime::Engine& engine() const { return engine_; }
+ private:
+  // HostView
+  bool is_userspace() const override { return !tun_; }
+  std::vector<Address> tun_addresses() const override;
+  const NetworkPlanner* routes() const override { return routes_.get(); }
+  const KillSwitch& kill_switch() const override { return reported_kill_switch_; }
+  const NamePublisher* name_publisher() const override { return names_.get(); }
+  bool is_name_published(std::string_view peer) override {
+    return !names_ || (!names_posted_ && names_->is_published(peer));
+  }
+  void after_network_updates(const Reconciler::Task& task,
+                             std::optional<Nanoseconds> timeout) override;
+  void after_checking_names(const Reconciler::Task& task,
+                            std::optional<Nanoseconds> timeout) override;
+
+  // DaemonControl
+  DaemonInfo status_info(Nanoseconds delay) const override;
+  const DropLog& sample_drops() override;
+  Result<std::string, Error> web_ui_url() const override;
+  void after_lookup(node::Lookup lookup, const std::function<void()>& task) override;
+  Result<config::ReloadPlan, Error> reload() override;
+  void leave() override;
+
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }
   io::EventLoop& loop() { return engine_.loop(); }
-  admin::AdminApi& admin() { return *admin_; }
-  // The checks of the whole registry may ignore the changes of the last `delay`.
-  DaemonInfo status_info(Nanoseconds delay = 0s) const;
-  // Reads the drop counters of all filters and limits.
-  const DropLog& sample_drops();
-  // Overlay addresses reachable from this host. Empty without a TUN device.
-  std::vector<Address> tun_addresses() const;
-  // Returns true if `peer` (or every peer, if empty) resolves on this host, or if name publishing
-  // is disabled.
-  bool is_name_published(std::string_view peer) {
-    return !names_ || (!names_posted_ && names_->is_published(peer));
-  }
-  // These run `task` once the host reflects the changes so far; see Reconciler::after_updates().
-  void after_network_updates(const Reconciler::Task& task,
-                             std::optional<Nanoseconds> timeout = std::nullopt);
-  void after_checking_names(const Reconciler::Task& task,
-                            std::optional<Nanoseconds> timeout = std::nullopt);
-  // Whether the userspace stack replaces the TUN device, on this node and on another.
-  bool is_userspace() const { return !tun_; }
-  bool is_userspace_peer(const Id& peer) const;
-  tcp_switch::TcpSwitch& tcp_switch() { return *tcp_switch_; }
-  // Null without a TUN device.
-  const NetworkPlanner* routes() const { return routes_.get(); }
-  const KillSwitch& kill_switch() const { return reported_kill_switch_; }
-  const NodeWebUi& web_ui() const { return *web_ui_; }
-  const OverlayDns& overlay_dns() const { return overlay_dns_; }
-  // Null if names are not published on this host.
-  const NamePublisher* name_publisher() const { return names_.get(); }
-  // Empty if this node runs no DNS server.
-  const std::filesystem::path& config_path() const { return engine_.startup_state().config.path; }
-  const TrafficRates& rates() const { return rates_; }
-  std::uint16_t port() const { return engine_.local().port; }
   const config::Config& config() const { return engine_.config(); }
   const store::StateStore& store() const { return engine_.startup_state().store; }
-  const local_api::LineRing& event_lines() const { return event_lines_; }
-  const local_api::LineRing& log_lines() const { return log_lines_; }
-  // Reloads ginnel.toml, leaving the configuration unchanged on failure. Errors: kConfig*, kFile,
-  // kPermission.
-  Result<config::ReloadPlan, Error> reload();
-  const std::optional<Error>& disk_error() const { return engine_.disk_error(); }
-  // Leaves the network gracefully and makes run() return.
-  void leave();
-  // Allocates the ID that matches an asynchronous node call with its completion event.
-  std::uint64_t next_call_id() { return ++last_call_id_; }
-  // Runs `task` now, or once the hubs have answered, but never inside an event handler.
-  void after_lookup(node::Lookup lookup, const std::function<void()>& task);
-  // Runs `task` on the event loop thread when `caller` disconnects.
-  void on_disconnect(const local_api::Responder& caller, std::function<void()> task);
-  // Flushes the node's pending datagrams and events. Required after calling the node from outside
-  // an event handler.
-  void pump() { engine_.pump(); }
-
- private:
   Result<void, Error> open_tun();
   Result<void, Error> on_tun_unavailable(Error error);
   void on_tun_deleted();
@@ -187,7 +157,6 @@ class Daemon {
   std::unique_ptr<NamePublisher> names_;     // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;                // publish_names() is pending
   ByteVector short_names_;                   // as in the database
-  std::uint64_t last_call_id_ = 0;
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
   std::unique_ptr<PortStreams> port_streams_;

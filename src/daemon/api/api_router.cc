@@ -4,11 +4,12 @@
 
 #include "base/peer_spec.h"
 #include "daemon/api/node_selection.h"
-#include "daemon/api/node_web_ui.h"
 #include "daemon/api/traffic_report.h"
 #include "daemon/api/wait_reason.h"
-#include "daemon/daemon.h"
-#include "daemon/tcp_switch/tcp_switch.h"
+#include "daemon/dns/name_publisher.h"
+#include "daemon/monitoring/drop_log.h"
+#include "daemon/routing/kill_switch.h"
+#include "daemon/routing/network_planner.h"
 #include "io/clock.h"
 #include "io/entropy.h"
 #include "local_api/admin/calls.h"
@@ -17,6 +18,7 @@
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/responses.h"
+#include "local_api/status/status_tag.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -25,16 +27,16 @@ namespace {
 constexpr Nanoseconds kReloadNamesTimeout = 5s;
 
 // What the latest pass has failed to apply to the host.
-std::optional<Error> network_failure(const Daemon& daemon) {
-  if (auto failure = daemon.kill_switch().failure()) {
+std::optional<Error> network_failure(const HostView& host, const config::Config& config) {
+  if (auto failure = host.kill_switch().failure()) {
     failure->text = "cannot apply routes.kill_switch: " + failure->text;
     return failure;
   }
-  const NetworkPlanner* const routes = daemon.routes();
+  const NetworkPlanner* const routes = host.routes();
   if (!routes) return std::nullopt;
   if (auto failure = routes->router_failure()) return failure;
   if (auto failure = routes->routes_failure()) return failure;
-  return daemon.config().tun.require_firewall ? routes->firewall_failure() : std::nullopt;
+  return config.tun.require_firewall ? routes->firewall_failure() : std::nullopt;
 }
 
 std::string connect_response(const Result<void, Error>& outcome) {
@@ -48,10 +50,10 @@ std::string connect_response(const Result<void, Error>& outcome) {
 
 // A client from ginnel.toml has no path to describe, but its user may wonder about refused
 // connections.
-std::optional<Error> explain_wg_client(Daemon& daemon, const std::string& peer) {
-  const node::Node& node = daemon.node();
+std::optional<Error> explain_wg_client(const runtime::Engine& engine, const std::string& peer) {
+  const node::Node& node = engine.node();
   const PeerSpec spec =
-      PeerSpec::parse(peer, daemon.engine().startup_state().identity.enrollment.network_name);
+      PeerSpec::parse(peer, engine.startup_state().identity.enrollment.network_name);
   const bool is_client =
       spec.address
           ? node.clients().holds(*spec.address) || node.wg_clients().find_by_address(*spec.address)
@@ -73,19 +75,26 @@ bool describes_host(std::string_view path) {
 
 }  // namespace
 
-ApiRouter::ApiRouter(Daemon& daemon)
-    : daemon_(daemon),
-      members_(daemon.engine(), daemon.event_lines()),
+ApiRouter::ApiRouter(const ApiSources& sources)
+    : engine_(sources.engine),
+      admin_(sources.admin),
+      tcp_switch_(sources.tcp_switch),
+      rates_(sources.rates),
+      event_lines_(sources.event_lines),
+      log_lines_(sources.log_lines),
+      host_(sources.host),
+      daemon_(sources.daemon),
+      members_(engine_, event_lines_),
       cluster_(members_),
-      broker_(daemon.node()),
-      attach_(daemon.loop(), broker_),
-      pings_(daemon),
-      waits_(daemon),
-      routes_(daemon),
-      wg_clients_(daemon),
-      policy_(daemon),
-      master_(daemon),
-      map_(daemon) {}
+      broker_(engine_.node()),
+      attach_(engine_.loop(), broker_),
+      pings_(engine_),
+      waits_(engine_, host_),
+      routes_(engine_, host_, [this] { return daemon_.reload(); }),
+      wg_clients_(engine_, admin_, sources.overlay_dns, host_),
+      policy_(engine_, admin_, sources.overlay_dns, host_),
+      master_(engine_, admin_),
+      map_(engine_) {}
 
 void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
                                const Responder& responder) {
@@ -101,7 +110,7 @@ void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
       log_admin_action(request, call.body);
     route->handler(*this, call);
   });
-  daemon_.pump();
+  engine_.pump();
 }
 
 void ApiRouter::look_up_and_handle(ApiRole role, const local_api::Request& request,
@@ -113,24 +122,24 @@ void ApiRouter::look_up_and_handle(ApiRole role, const local_api::Request& reque
   });
   const node::Lookup lookup = is_allowed ? lookup_for(request) : node::Lookup();
   const Responder caller =
-      lookup.wants_all ? responder.holding(daemon_.node().directory_client().watch_all(io::now()))
+      lookup.wants_all ? responder.holding(engine_.node().directory_client().watch_all(io::now()))
                        : responder;
   const auto respond = [=, this] { handle_request(role, request, caller); };
   if (!describes_host(local_api::path_of(request.target)))
     return daemon_.after_lookup(lookup, respond);
   daemon_.after_lookup(
-      lookup, [=, this] { daemon_.after_network_updates(respond, Reconciler::kQueryTimeout); });
+      lookup, [=, this] { host_.after_network_updates(respond, Reconciler::kQueryTimeout); });
 }
 
 void ApiRouter::handle(const node::Event& event) {
   if (wg_clients_.handle(event)) return;
   broker_.handle(io::now(), event);
-  daemon_.admin().handle(event);
+  admin_.handle(event);
   pings_.handle(event);
   master_.handle(event);
   map_.handle(event);
   if (const auto* lost = std::get_if<node::Undelivered>(&event)) {
-    undelivered_.record(io::now(), lookup_peer(daemon_.node(), lost->peer).name, *lost);
+    undelivered_.record(io::now(), lookup_peer(engine_.node(), lost->peer).name, *lost);
   } else if (const auto* rotated = std::get_if<node::KeyRotated>(&event)) {
     on_key_rotated(*rotated);
   } else if (const auto* ended = std::get_if<node::Deregistered>(&event)) {
@@ -144,21 +153,21 @@ void ApiRouter::handle(const node::Event& event) {
 void ApiRouter::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"node"})); }
 
 void ApiRouter::status(const local_api::Page& page, const Responder& responder) {
-  const DaemonInfo info = daemon_.status_info();
-  doc::Status out = status_response(daemon_.node(), info, page);
-  out.needs_resolver = daemon_.node().directory_client().is_on_demand() &&
-                       daemon_.name_publisher() && daemon_.name_publisher()->uses_hosts_file();
+  const DaemonInfo info = daemon_.status_info(0s);
+  doc::Status out = status_response(engine_.node(), info, page);
+  out.needs_resolver = engine_.node().directory_client().is_on_demand() && host_.name_publisher() &&
+                       host_.name_publisher()->uses_hosts_file();
   out.routes = routes_.route_rows(info.broken_routes);
   out.exit = routes_.exit_status(info.broken_routes);
   responder.ok(doc::encode(out));
 }
 
 void ApiRouter::peers(const local_api::Page& page, const Responder& responder) {
-  responder.ok(doc::encode(peers_response(daemon_.node(), daemon_.rates(), page)));
+  responder.ok(doc::encode(peers_response(engine_.node(), rates_, page)));
 }
 
 void ApiRouter::nodes(const RoutedRequest& call) {
-  const auto list_nodes = [&node = daemon_.node(),
+  const auto list_nodes = [&node = engine_.node(),
                            target = call.request.target]() -> admin::Response {
     auto rows = admin::list_nodes(node);
     if (!rows) return Fail(rows.error());
@@ -166,24 +175,24 @@ void ApiRouter::nodes(const RoutedRequest& call) {
     if (!selected) return Fail(selected.error());
     return doc::encode(*selected);
   };
-  daemon_.admin().list(list_nodes, admin::respond_to(call.responder));
+  admin_.list(list_nodes, admin::respond_to(call.responder));
 }
 
 void ApiRouter::hubs(const Responder& responder) {
-  responder.ok(doc::encode(hubs_response(daemon_.node())));
+  responder.ok(doc::encode(hubs_response(engine_.node())));
 }
 
 void ApiRouter::members(const local_api::Page& page, const Responder& responder) {
   doc::Members out = cluster_.describe(members_.agent().members(), page);
-  out.partial = daemon_.node().directory_client().is_partial();
+  out.partial = engine_.node().directory_client().is_partial();
   responder.ok(doc::encode(out));
 }
 
 void ApiRouter::member(const RoutedRequest& call) {
-  const auto id = daemon_.node().resolve(call.argument);
+  const auto id = engine_.node().resolve(call.argument);
   if (!id) return call.responder.fail(id.error());
   std::vector<swim::MemberInfo> found;
-  if (const auto member = members_.agent().member(lookup_peer(daemon_.node(), *id).name))
+  if (const auto member = members_.agent().member(lookup_peer(engine_.node(), *id).name))
     found.push_back(*member);
   call.responder.ok(doc::encode(cluster_.describe(found, {})));
 }
@@ -191,12 +200,12 @@ void ApiRouter::member(const RoutedRequest& call) {
 void ApiRouter::resolve(const RoutedRequest& call) {
   const std::string& peer = call.argument;
   const Responder& responder = call.responder;
-  const node::Node& core = daemon_.node();
+  const node::Node& core = engine_.node();
   const auto id = core.resolve(peer);
   doc::Resolved out{.id = id.value_or(Id())};
   if (!id) out.error = doc::CallError{id.error()};
   if (!is_any_target(peer) && !core.is_unresolvable(peer)) {
-    if (!id) out.timeout = daemon_.config().network.resolve_timeout;
+    if (!id) out.timeout = engine_.config().network.resolve_timeout;
     out.wait_reason = wait_reason(core, io::now(), peer).value_or("");
   }
   responder.ok(doc::encode(out));
@@ -218,7 +227,7 @@ void ApiRouter::explain_path(const RoutedRequest& call) {
 }
 
 void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Responder& responder) {
-  const node::Node& core = daemon_.node();
+  const node::Node& core = engine_.node();
   out.drops = daemon_.sample_drops().document();
   std::string next_hop = peer;
   const auto principal = core.access().find_principal(peer);
@@ -236,13 +245,13 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   if (is_name_of_self) out.access.reset();
   if (is_name_of_self || (routed && !routed->router))
     return responder.ok(doc::encode(doc::WhyAddress(out)));
-  const auto id = resolve_remote_peer(daemon_.node(), next_hop);
+  const auto id = resolve_remote_peer(engine_.node(), next_hop);
   if (!id) {
     const auto ended = policy_.ended_access(peer);
-    return responder.fail(ended.value_or(explain_wg_client(daemon_, peer).value_or(id.error())));
+    return responder.fail(ended.value_or(explain_wg_client(engine_, peer).value_or(id.error())));
   }
-  const PeerInfo info = lookup_peer(daemon_.node(), *id);
-  const auto& view = daemon_.node().status();
+  const PeerInfo info = lookup_peer(engine_.node(), *id);
+  const auto& view = engine_.node().status();
   out.peer = name_and_address(info);
   out.path = info.path;
   out.repair = info.repair;
@@ -251,22 +260,24 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   if (routed)
     std::ranges::move(policy_.recent_denials(routed->route.address),
                       std::back_inserter(out.refused));
-  out.userspace = {.self = daemon_.is_userspace(), .peer = daemon_.is_userspace_peer(*id)};
-  const node::Session* const session = daemon_.node().sessions().find(*id);
+  const auto member = core.cluster().member(*id);
+  out.userspace = {.self = host_.is_userspace(),
+                   .peer = member && StatusTag::no_tun().is_set_on(*member)};
+  const node::Session* const session = engine_.node().sessions().find(*id);
   if (session && session->is_ready()) {
     out.ports = {.embedded = !session->hello.peer_has_ip_stack()};
   }
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);
   out.pinned_by = view.path_pinned_by(*id);
-  out.health = reported_health(daemon_.node().sightings().find(io::now(), *id), out.peer.name);
+  out.health = reported_health(engine_.node().sightings().find(io::now(), *id), out.peer.name);
   if (info.path.kind != PathKind::kNone) {
     const auto [verdict, last_change] = view.path_explanation(*id);
     out.selection = doc::Why::Selection{std::string(path::verdict_text(verdict))};
     if (last_change != path::Verdict::kBest)
       out.selection->last_change = path::verdict_text(last_change);
   }
-  if (const auto rate = daemon_.node().relay_shaper().rate_to(*id)) out.relay_rate = *rate * 8;
+  if (const auto rate = engine_.node().relay_shaper().rate_to(*id)) out.relay_rate = *rate * 8;
   const std::vector<node::HubStatus> hubs = view.hubs();
   if (info.state == PeerState::kDown) {
     const auto online = std::ranges::find(hubs, PeerState::kOnline, &node::HubStatus::state);
@@ -283,11 +294,11 @@ void ApiRouter::wait(const doc::WaitRequest& request, const Responder& responder
 }
 
 void ApiRouter::events(const doc::LinesRequest& request, const Responder& responder) {
-  stream_lines(daemon_.event_lines(), request, responder);
+  stream_lines(event_lines_, request, responder);
 }
 
 void ApiRouter::log(const doc::LinesRequest& request, const Responder& responder) {
-  stream_lines(daemon_.log_lines(), request, responder);
+  stream_lines(log_lines_, request, responder);
 }
 
 void ApiRouter::stream_lines(const local_api::LineRing& ring, const doc::LinesRequest& request,
@@ -303,7 +314,7 @@ void ApiRouter::relocate_hubs(const doc::HubMovedRequest& request, const Respond
     if (const auto at = Endpoint::parse(text)) endpoints.push_back(*at);
   }
   if (endpoints.empty()) return responder.fail(local_api::malformed_request_error());
-  const auto started = daemon_.node().discover_hubs(io::now(), endpoints);
+  const auto started = engine_.node().discover_hubs(io::now(), endpoints);
   if (!started) return responder.fail(started.error());
   responder.ok(R"({"v":1})");
 }
@@ -314,12 +325,13 @@ void ApiRouter::reload(const Responder& responder) {
   const auto respond = [responder, body = doc::encode(doc::Reloaded{
                                        plan->changed, plan->restart})] { responder.ok(body); };
   // The caller may rely on a kill switch as soon as the command returns. Names protect nothing.
-  daemon_.after_network_updates([=, this] {
-    auto failure = network_failure(daemon_);
-    if (!failure) return daemon_.after_checking_names(respond, kReloadNamesTimeout);
+  const auto on_applied = [=, this] {
+    auto failure = network_failure(host_, engine_.config());
+    if (!failure) return host_.after_checking_names(respond, kReloadNamesTimeout);
     failure->text = "the configuration is loaded, but not fully applied: " + failure->text;
     responder.fail(*failure);
-  });
+  };
+  host_.after_network_updates(on_applied, std::nullopt);
 }
 
 void ApiRouter::leave(const Responder& responder) {
@@ -330,7 +342,7 @@ void ApiRouter::leave(const Responder& responder) {
 // Responds once the new key is certified, persisted and in use.
 void ApiRouter::rotate_key(const doc::RotateKeyRequest& request, const Responder& responder) {
   std::string clients;
-  for (const auto& [handle, session] : daemon_.node().sessions().wg_clients())
+  for (const auto& [handle, session] : engine_.node().sessions().wg_clients())
     clients += (clients.empty() ? "" : ", ") + session->wg_client->name;
   if (!clients.empty() && !request.yes)
     return responder.fail(
@@ -339,7 +351,7 @@ void ApiRouter::rotate_key(const doc::RotateKeyRequest& request, const Responder
   const auto entropy = io::entropy();
   if (!entropy) return responder.fail(entropy.error());
   Rng rng(*entropy);
-  const auto started = daemon_.node().certificate().rotate_session_key(
+  const auto started = engine_.node().certificate().rotate_session_key(
       io::now(), crypto::SessionSecret::generate(rng));
   if (!started) return responder.fail(started.error());
   pending_rotation_ = responder;
@@ -349,7 +361,7 @@ void ApiRouter::on_key_rotated(const node::KeyRotated& rotated) {
   if (!pending_rotation_) return;
   const Responder responder = *std::exchange(pending_rotation_, std::nullopt);
   if (rotated.error) return responder.fail(*rotated.error);
-  const node::PeerRecord& self = daemon_.node().self();
+  const node::PeerRecord& self = engine_.node().self();
   const auto key = wire::key_hash(crypto::IdentityPublic(self.session_key.bytes()));
   responder.ok(doc::encode(
       doc::RotatedSessionKey{.id = self.id.text(), .fingerprint = to_hex(bytes_of(key))}));
@@ -358,7 +370,7 @@ void ApiRouter::on_key_rotated(const node::KeyRotated& rotated) {
 // Deregisters this identity. Responds when a hub confirms or all attempts have failed.
 void ApiRouter::forget(const Responder& responder) {
   pending_deregistrations_.push_back(responder);
-  daemon_.node().deregister(io::now());
+  engine_.node().deregister(io::now());
 }
 
 void ApiRouter::on_deregistered(const node::Deregistered& ended) {
@@ -372,7 +384,7 @@ void ApiRouter::on_deregistered(const node::Deregistered& ended) {
 }
 
 void ApiRouter::web_ui_link(const Responder& responder) {
-  const auto url = daemon_.web_ui().admin_url();
+  const auto url = daemon_.web_ui_url();
   if (!url) return responder.fail(url.error());
   responder.ok(doc::encode(doc::WebUiLink{*url}));
 }
@@ -383,7 +395,7 @@ void ApiRouter::connect(const doc::ConnectRequest& request, const Responder& res
   if (request.host.empty() || request.host.size() > kHostBytesMax || request.port == 0)
     return responder.fail(local_api::malformed_request_error());
   const tcp_switch::Target target{request.host, request.port};
-  responder.upgrade([&tunnel = daemon_.tcp_switch(), target](io::Fd socket) {
+  responder.upgrade([&tunnel = tcp_switch_, target](io::Fd socket) {
     tunnel.connect(std::move(socket), target, connect_response);
   });
 }

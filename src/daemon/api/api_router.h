@@ -5,6 +5,7 @@
 
 #include "daemon/api/api_access.h"
 #include "daemon/api/attach_api.h"
+#include "daemon/api/daemon_services.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
 #include "daemon/api/node_cluster.h"
@@ -14,15 +15,28 @@
 #include "daemon/api/wait_api.h"
 #include "daemon/api/wg_client_api.h"
 #include "daemon/monitoring/undelivered_log.h"
+#include "daemon/tcp_switch/tcp_switch.h"
 #include "local_api/doc/calls.h"
 #include "local_api/doc/events.h"
 #include "local_api/server/line_ring.h"
 #include "local_api/server/routing.h"
+#include "local_api/status/traffic_rates.h"
 #include "node/node.h"
 
 namespace ginnel::daemon {
 
-class Daemon;
+// All of these must outlive the router.
+struct ApiSources {
+  runtime::Engine& engine;
+  admin::AdminApi& admin;
+  const OverlayDns& overlay_dns;
+  tcp_switch::TcpSwitch& tcp_switch;
+  const TrafficRates& rates;
+  const local_api::LineRing& event_lines;
+  const local_api::LineRing& log_lines;
+  HostView& host;
+  DaemonControl& daemon;
+};
 
 class ApiRouter {
  public:
@@ -38,7 +52,7 @@ class ApiRouter {
   // See api_table.cc.
   static std::span<const Route> table();
 
-  explicit ApiRouter(Daemon& daemon);
+  explicit ApiRouter(const ApiSources& sources);
 
   // Answers from what the node knows.
   void handle_request(ApiRole role, const local_api::Request& request,
@@ -95,7 +109,14 @@ class ApiRouter {
   void stream_lines(const local_api::LineRing& ring, const doc::LinesRequest& request,
                     const Responder& responder);
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  admin::AdminApi& admin_;
+  tcp_switch::TcpSwitch& tcp_switch_;
+  const TrafficRates& rates_;
+  const local_api::LineRing& event_lines_;
+  const local_api::LineRing& log_lines_;
+  HostView& host_;
+  DaemonControl& daemon_;
   NodeCluster members_;
   gossip::ClusterApi cluster_;
   broker::Broker broker_;

@@ -1,6 +1,5 @@
 // Every endpoint of the daemon's local API, with the role that it requires.
 #include "daemon/api/api_router.h"
-#include "daemon/daemon.h"
 #include "local_api/admin/calls.h"
 #include "local_api/http/percent_encoding.h"
 
@@ -52,7 +51,7 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
     }
   }
   const auto add_routers = [&](const std::optional<Prefix>& range) {
-    for (const Id& id : daemon_.node().routes().unknown_routers(range))
+    for (const Id& id : engine_.node().routes().unknown_routers(range))
       out.peers.push_back(id.text());
   };
   if (target == "/v1/routes") {
@@ -71,7 +70,7 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
     out.wants_all = condition.is_string() && condition.get<std::string>().starts_with("members=");
   } else if (target == "/v1/wg/export") {
     // Without a registry, only the pins show which names and addresses are taken.
-    out.wants_all = daemon_.node().authority().uses_shared_secret();
+    out.wants_all = engine_.node().authority().uses_shared_secret();
   } else {
     out.wants_all = target == "/v1/members" || target == "/v1/query";
   }
@@ -87,7 +86,7 @@ void ApiRouter::serve(ApiRouter& api, const RoutedRequest& call) {
 
 template <admin::AdminApi::Handler kHandler>
 void ApiRouter::administer(ApiRouter& api, const RoutedRequest& call) {
-  (api.daemon_.admin().*kHandler)(call.body, admin::respond_to(call.responder));
+  (api.admin_.*kHandler)(call.body, admin::respond_to(call.responder));
 }
 
 std::span<const ApiRouter::Route> ApiRouter::table() {

@@ -5,8 +5,6 @@
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
-#include "daemon/api/api_router.h"
-#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/linux/disk.h"
@@ -19,13 +17,13 @@ constexpr Nanoseconds kOpenRetryInterval = 5s;
 
 }  // namespace
 
-ControlSocket::ControlSocket(Daemon& daemon, std::filesystem::path path)
-    : daemon_(daemon),
+ControlSocket::ControlSocket(const ApiSources& sources, std::filesystem::path path)
+    : sources_(sources),
       path_(std::move(path)),
-      roles_(daemon.config().control),
-      retry_alarm_(daemon.loop().add_alarm([this] { retry_open(); })) {}
+      roles_(sources.engine.config().control),
+      retry_alarm_(sources.engine.loop().add_alarm([this] { retry_open(); })) {}
 
-ControlSocket::~ControlSocket() { daemon_.loop().remove(retry_alarm_); }
+ControlSocket::~ControlSocket() { sources_.engine.loop().remove(retry_alarm_); }
 
 Result<void, Error> ControlSocket::open() {
   auto opened = listen();
@@ -34,7 +32,7 @@ Result<void, Error> ControlSocket::open() {
   if (!disk) return opened;
   spdlog::error("cannot open the control socket; commands will not reach this node: {} [E_DISK]",
                 disk->text);
-  daemon_.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
+  sources_.engine.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
   return {};
 }
 
@@ -43,9 +41,9 @@ void ControlSocket::retry_open() {
     if (const auto problem = io::check_disk_writable(directory)) return Fail(*problem);
     return {};
   };
-  daemon_.engine().disk().run(check, [this](const Result<void, Error>& writable) {
+  sources_.engine.disk().run(check, [this](const Result<void, Error>& writable) {
     if (writable && listen()) return spdlog::info("control socket opened");
-    daemon_.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
+    sources_.engine.loop().set(retry_alarm_, io::now() + kOpenRetryInterval);
   });
 }
 
@@ -54,10 +52,10 @@ Result<void, Error> ControlSocket::listen() {
   // permissions.
   if (auto created = io::make_directory(path_.parent_path(), 0755); !created)
     return Fail(created.error());
-  api_ = std::make_unique<ApiRouter>(daemon_);
+  api_ = std::make_unique<ApiRouter>(sources_);
   auto server = local_api::Server::listen(
-      path_, [this, &loop = daemon_.loop()](const local_api::Request& request,
-                                            const local_api::Responder& responder) {
+      path_, [this, &loop = sources_.engine.loop()](const local_api::Request& request,
+                                                    const local_api::Responder& responder) {
         loop.post([this, request, responder] {
           api_->look_up_and_handle(roles_.role_of(request), request, responder);
         });

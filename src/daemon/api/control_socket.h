@@ -6,18 +6,16 @@
 #include <memory>
 
 #include "daemon/api/api_access.h"
+#include "daemon/api/api_router.h"
 #include "io/event_loop.h"
 #include "local_api/server/server.h"
 #include "node/core/events.h"
 
 namespace ginnel::daemon {
 
-class ApiRouter;
-class Daemon;
-
 class ControlSocket {
  public:
-  ControlSocket(Daemon& daemon, std::filesystem::path path);
+  ControlSocket(const ApiSources& sources, std::filesystem::path path);
   ~ControlSocket();
   ControlSocket(const ControlSocket&) = delete;
   ControlSocket& operator=(const ControlSocket&) = delete;
@@ -37,7 +35,7 @@ class ControlSocket {
   void retry_open();
   Result<void, Error> grant_group_access() const;
 
-  Daemon& daemon_;
+  const ApiSources sources_;
   const std::filesystem::path path_;
   const ApiRoles roles_;
   io::Alarm retry_alarm_;

@@ -2,7 +2,6 @@
 
 #include <set>
 
-#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "local_api/status/peers.h"
 
@@ -13,34 +12,34 @@ constexpr Nanoseconds kMapQueryTimeout = 5s;  // without progress
 
 }  // namespace
 
-MapApi::MapApi(Daemon& daemon)
-    : daemon_(daemon), alarm_(daemon.loop().add_alarm([this] { on_timeout(); })) {}
+MapApi::MapApi(runtime::Engine& engine)
+    : engine_(engine), alarm_(engine.loop().add_alarm([this] { on_timeout(); })) {}
 
-MapApi::~MapApi() { daemon_.loop().remove(alarm_); }
+MapApi::~MapApi() { engine_.loop().remove(alarm_); }
 
 void MapApi::query(const local_api::Responder& responder) {
-  const auto queried_hub = daemon_.node().link_map().request();
+  const auto queried_hub = engine_.node().link_map().request();
   if (!queried_hub) return responder.fail(queried_hub.error());
   queried_hub_ = *queried_hub;
   queried_at_ = io::now();
   waiting_.push_back(responder);
-  daemon_.loop().set(alarm_, io::now() + kMapQueryTimeout);
+  engine_.loop().set(alarm_, io::now() + kMapQueryTimeout);
 }
 
 void MapApi::handle(const node::Event& event) {
   const auto* known = std::get_if<node::LinksReceived>(&event);
   if (known == nullptr || waiting_.empty()) return;
   const std::string document =
-      doc::encode(map_document(daemon_.node(), io::now(), queried_hub_, known->links));
+      doc::encode(map_document(engine_.node(), io::now(), queried_hub_, known->links));
   for (const auto& responder : std::exchange(waiting_, {})) responder.ok(document);
-  daemon_.loop().set(alarm_, std::nullopt);
+  engine_.loop().set(alarm_, std::nullopt);
 }
 
 void MapApi::on_timeout() {
   const Instant deadline =
-      daemon_.node().sessions().silent_since(queried_hub_, queried_at_) + kMapQueryTimeout;
-  if (io::now() < deadline) return daemon_.loop().set(alarm_, deadline);
-  const std::string hub = lookup_peer(daemon_.node(), queried_hub_).name;
+      engine_.node().sessions().silent_since(queried_hub_, queried_at_) + kMapQueryTimeout;
+  if (io::now() < deadline) return engine_.loop().set(alarm_, deadline);
+  const std::string hub = lookup_peer(engine_.node(), queried_hub_).name;
   const Error error{Errc::kTimeout, "hub " + hub + " did not respond to the link map query",
                     "run `ginnel map` on a hub"};
   for (const auto& responder : std::exchange(waiting_, {})) responder.fail(error);

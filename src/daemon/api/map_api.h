@@ -7,10 +7,9 @@
 #include "local_api/doc/paths.h"
 #include "local_api/server/message.h"
 #include "node/node.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
-
-class Daemon;
 
 // Builds the output of `ginnel map --json` from the links reported by `hub`.
 doc::LinkMap map_document(const node::Node& node, Instant now, const Id& hub,
@@ -18,7 +17,7 @@ doc::LinkMap map_document(const node::Node& node, Instant now, const Id& hub,
 
 class MapApi {
  public:
-  explicit MapApi(Daemon& daemon);
+  explicit MapApi(runtime::Engine& engine);
   ~MapApi();
   MapApi(const MapApi&) = delete;
   MapApi& operator=(const MapApi&) = delete;
@@ -29,7 +28,7 @@ class MapApi {
  private:
   void on_timeout();
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
   Id queried_hub_;
   Instant queried_at_;
   std::vector<local_api::Responder> waiting_;

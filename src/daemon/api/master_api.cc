@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "daemon/daemon.h"
+#include "daemon/api/on_disconnect.h"
 #include "io/clock.h"
 #include "local_api/http/error_document.h"
 #include "local_api/status/election_status.h"
@@ -19,10 +19,12 @@ constexpr Nanoseconds kChangePollInterval = 50ms;
 
 }  // namespace
 
-MasterApi::MasterApi(Daemon& daemon)
-    : daemon_(daemon), alarm_(daemon.loop().add_alarm([this] { check_changes(); })) {}
+MasterApi::MasterApi(runtime::Engine& engine, admin::AdminApi& admin)
+    : engine_(engine),
+      admin_(admin),
+      alarm_(engine.loop().add_alarm([this] { check_changes(); })) {}
 
-MasterApi::~MasterApi() { daemon_.loop().remove(alarm_); }
+MasterApi::~MasterApi() { engine_.loop().remove(alarm_); }
 
 void MasterApi::show(const local_api::Responder& responder) {
   responder.ok(doc::encode(document()));
@@ -41,14 +43,14 @@ void MasterApi::request_change(const VoteCall& call, bool participates,
   const auto change = std::make_shared<raft::ConfChangeRequest>();  // passed between the callbacks
   const auto vote = [=, this] {
     const auto request =
-        daemon_.node().admin().set_vote(io::now(), call.request.peer, participates);
+        engine_.node().admin().set_vote(io::now(), call.request.peer, participates);
     if (request) *change = *request;
     return admin::to_response(request);
   };
-  daemon_.admin().run(call.credentials, vote, [=, this](const admin::Response& done) {
+  admin_.run(call.credentials, vote, [=, this](const admin::Response& done) {
     if (!done) return responder.fail(done.error());
     changes_.push_back({responder, *change, io::now() + node::kConfChangeTimeout});
-    daemon_.pump();
+    engine_.pump();
     check_changes();
   });
 }
@@ -56,11 +58,11 @@ void MasterApi::request_change(const VoteCall& call, bool participates,
 void MasterApi::check_changes() {
   const Instant now = io::now();
   std::erase_if(changes_, [&](const PendingChange& change) { return try_complete(change, now); });
-  if (!changes_.empty()) daemon_.loop().set(alarm_, now + kChangePollInterval);
+  if (!changes_.empty()) engine_.loop().set(alarm_, now + kChangePollInterval);
 }
 
 bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
-  const node::ElectionManager& mastership = daemon_.node().election_manager();
+  const node::ElectionManager& mastership = engine_.node().election_manager();
   const bool timed_out = change.deadline <= now;
   if (!timed_out && !mastership.is_conf_change_complete(now, change.conf_change))
     return change.responder.cancelled();
@@ -71,7 +73,7 @@ bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
     return true;
   }
   const auto member = std::ranges::find(master->members, change.conf_change.id, &raft::Member::id);
-  doc::Voter out{.node = node_ref(daemon_.node(), change.conf_change.id)};
+  doc::Voter out{.node = node_ref(engine_.node(), change.conf_change.id)};
   if (member != master->members.end()) out.role = election_role_name(*member);
   change.responder.ok(doc::encode(out));
   return true;
@@ -82,15 +84,15 @@ void MasterApi::watch(const doc::MasterWatchRequest& request,
                       const local_api::Responder& responder) {
   const std::uint64_t watcher_id = next_id_++;
   watchers_.emplace(watcher_id, Watcher{responder, request.members});
-  daemon_.on_disconnect(responder, [this, watcher_id] { watchers_.erase(watcher_id); });
+  on_disconnect(engine_, responder, [this, watcher_id] { watchers_.erase(watcher_id); });
   responder.begin();
   (void)responder.write_line(doc::encode(document()));
 }
 
 void MasterApi::list_locks(const local_api::Responder& responder) {
-  const std::uint64_t call = daemon_.next_call_id();
+  const std::uint64_t call = engine_.next_call_id();
   pending_lists_.emplace(call, responder);
-  daemon_.node().locks().list(io::now(), call);
+  engine_.node().locks().list(io::now(), call);
 }
 
 void MasterApi::on_locks_listed(const node::LocksListed& listed) {
@@ -100,7 +102,7 @@ void MasterApi::on_locks_listed(const node::LocksListed& listed) {
   doc::Locks out;
   for (const wire::LockEntry& row : *listed.locks) {
     out.locks.push_back({.name = row.name, .fence = row.fence, .waiting = row.waiters});
-    if (!row.holder.is_nil()) out.locks.back().holder = node_ref(daemon_.node(), row.holder);
+    if (!row.holder.is_nil()) out.locks.back().holder = node_ref(engine_.node(), row.holder);
   }
   pending.mapped().ok(doc::encode(out));
 }
@@ -116,7 +118,7 @@ void MasterApi::handle(const node::Event& event) {
 }
 
 doc::Master MasterApi::document() const {
-  const node::Node& node = daemon_.node();
+  const node::Node& node = engine_.node();
   const auto master = node.election_manager().master(io::now());
   doc::Master out{.backend = node.election_manager().uses_etcd() ? "etcd" : "raft"};
   if (!master) return out;

@@ -4,20 +4,20 @@
 #include <map>
 
 #include "io/event_loop.h"
+#include "local_api/admin/admin_api.h"
 #include "local_api/doc/admin.h"
 #include "local_api/doc/election.h"
 #include "local_api/server/message.h"
 #include "node/node.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
-
-class Daemon;
 
 class MasterApi {
  public:
   using VoteCall = doc::WithCredentials<doc::PeerRequest>;
 
-  explicit MasterApi(Daemon& daemon);
+  MasterApi(runtime::Engine& engine, admin::AdminApi& admin);
   ~MasterApi();
   MasterApi(const MasterApi&) = delete;
   MasterApi& operator=(const MasterApi&) = delete;
@@ -49,7 +49,8 @@ class MasterApi {
   void on_locks_listed(const node::LocksListed& listed);
   bool try_complete(const PendingChange& change, Instant now) const;
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  admin::AdminApi& admin_;
   io::Alarm alarm_;
   std::vector<PendingChange> changes_;
   std::uint64_t next_id_ = 1;

@@ -1,6 +1,6 @@
 #include "daemon/api/ping_api.h"
 
-#include "daemon/daemon.h"
+#include "daemon/api/on_disconnect.h"
 #include "io/clock.h"
 #include "local_api/status/documents.h"
 #include "local_api/status/peers.h"
@@ -21,7 +21,7 @@ void PingApi::handle(const node::Event& event) {
 }
 
 void PingApi::start(const doc::PingRequest& request, const local_api::Responder& responder) {
-  const auto id = resolve_remote_peer(daemon_.node(), request.peer);
+  const auto id = resolve_remote_peer(engine_.node(), request.peer);
   if (!id) return responder.fail(id.error());
   PingJob job{.responder = responder, .peer = request.peer, .id = *id};
   job.count = request.count;
@@ -29,9 +29,9 @@ void PingApi::start(const doc::PingRequest& request, const local_api::Responder&
   job.interval = std::max(request.interval, kIntervalMin);
   job.until_direct = request.until_direct;
   const std::uint64_t job_id = next_id_++;
-  job.alarm = daemon_.loop().add_alarm([this, job_id] { send(job_id); });
+  job.alarm = engine_.loop().add_alarm([this, job_id] { send(job_id); });
   jobs_.emplace(job_id, std::move(job));
-  daemon_.on_disconnect(responder, [this, job_id] { finish(job_id); });
+  on_disconnect(engine_, responder, [this, job_id] { finish(job_id); });
   send(job_id);
 }
 
@@ -40,17 +40,17 @@ void PingApi::send(std::uint64_t job_id) {
   if (it == jobs_.end()) return;
   PingJob& job = it->second;
   job.is_overdue = !job.answered && io::now() < job.reply_deadline;
-  if (job.is_overdue) return daemon_.loop().set(job.alarm, job.reply_deadline);
+  if (job.is_overdue) return engine_.loop().set(job.alarm, job.reply_deadline);
   if (job.sent > 0 && !job.answered) write(job, job.sent, std::nullopt);
   if (job.count > 0 && job.sent >= job.count) return finish(job_id);
   job.answered = false;
   ++job.sent;
-  (void)daemon_.node().pings().send(io::now(), job.peer, job_id, job.sent, job.size);
+  (void)engine_.node().pings().send(io::now(), job.peer, job_id, job.sent, job.size);
   // If the RTT exceeds the interval, the next ping waits for this reply.
-  job.reply_deadline = io::now() + 2 * lookup_peer(daemon_.node(), job.id).path.rtt.value_or(0ns);
+  job.reply_deadline = io::now() + 2 * lookup_peer(engine_.node(), job.id).path.rtt.value_or(0ns);
   const bool last = job.count > 0 && job.sent == job.count;
   const Nanoseconds pause = last ? std::max(job.interval, kLastReplyTimeout) : job.interval;
-  daemon_.loop().set(job.alarm, io::now() + pause);
+  engine_.loop().set(job.alarm, io::now() + pause);
 }
 
 void PingApi::handle_pong(const node::PongReceived& pong) {
@@ -60,15 +60,15 @@ void PingApi::handle_pong(const node::PongReceived& pong) {
   if (pong.sequence != job.sent || job.answered) return;
   job.answered = true;
   write(job, pong.sequence, pong.rtt);
-  const bool direct = doc::is_direct(lookup_peer(daemon_.node(), pong.from).path.kind);
+  const bool direct = doc::is_direct(lookup_peer(engine_.node(), pong.from).path.kind);
   const bool last = job.count > 0 && job.sent >= job.count;
   if (last || (job.until_direct && direct)) return finish(pong.id);
-  if (job.is_overdue) daemon_.loop().set(job.alarm, io::now());
+  if (job.is_overdue) engine_.loop().set(job.alarm, io::now());
 }
 
 void PingApi::write(const PingJob& job, std::uint32_t sequence,
                     std::optional<Nanoseconds> rtt) const {
-  const PeerInfo info = lookup_peer(daemon_.node(), job.id);
+  const PeerInfo info = lookup_peer(engine_.node(), job.id);
   job.responder.write_line(
       doc::encode(doc::Pong{sequence, name_and_address(info), info.path, rtt}));
 }
@@ -77,7 +77,7 @@ void PingApi::finish(std::uint64_t job_id) {
   const auto it = jobs_.find(job_id);
   if (it == jobs_.end()) return;
   it->second.responder.finish();
-  daemon_.loop().remove(it->second.alarm);
+  engine_.loop().remove(it->second.alarm);
   jobs_.erase(it);
 }
 

@@ -6,14 +6,13 @@
 #include "local_api/doc/paths.h"
 #include "local_api/server/message.h"
 #include "node/core/events.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
-class Daemon;
-
 class PingApi {
  public:
-  explicit PingApi(Daemon& daemon) : daemon_(daemon) {}
+  explicit PingApi(runtime::Engine& engine) : engine_(engine) {}
 
   void start(const doc::PingRequest& request, const local_api::Responder& responder);
   void handle(const node::Event& event);
@@ -40,7 +39,7 @@ class PingApi {
   void write(const PingJob& job, std::uint32_t sequence, std::optional<Nanoseconds> rtt) const;
   void finish(std::uint64_t job_id);
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
   std::uint64_t next_id_ = 1;
   std::map<std::uint64_t, PingJob> jobs_;
 };

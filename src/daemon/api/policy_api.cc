@@ -5,7 +5,7 @@
 #include "config/policy_file.h"
 #include "config/rules.h"
 #include "daemon/api/traffic_report.h"
-#include "daemon/daemon.h"
+#include "daemon/dns/name_publisher.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/doc/command_hints.h"
@@ -81,8 +81,14 @@ std::optional<Error> suspended_client(const node::Node& node, const PeerSpec& sp
 
 }  // namespace
 
-PolicyApi::PolicyApi(Daemon& daemon)
-    : daemon_(daemon), node_(daemon.node()), names_(daemon.engine(), daemon.overlay_dns()) {}
+PolicyApi::PolicyApi(runtime::Engine& engine, admin::AdminApi& admin, const OverlayDns& overlay_dns,
+                     const HostView& host)
+    : engine_(engine),
+      admin_(admin),
+      overlay_dns_(overlay_dns),
+      host_(host),
+      node_(engine.node()),
+      names_(engine, overlay_dns) {}
 
 void PolicyApi::show(const local_api::Responder& responder) {
   doc::Policy policy = admin::show_policy(node_);
@@ -95,23 +101,23 @@ void PolicyApi::diff(const doc::PolicyFileRequest& request, const local_api::Res
   if (!result) return responder.fail(result.error());
   // Warn about the DNS settings in the request, which are not in effect yet.
   if (const auto proposed = config::load_policy(request.toml.value_or(""))) {
-    NameTable::Sources sources = daemon_.overlay_dns().sources();
+    NameTable::Sources sources = overlay_dns_.sources();
     sources.settings = proposed->dns;
-    add_dns_warnings(sources, daemon_.name_publisher(), result->warnings);
+    add_dns_warnings(sources, host_.name_publisher(), result->warnings);
   }
   responder.ok(doc::encode(*result));
 }
 
 void PolicyApi::apply(const nlohmann::json& body, const local_api::Responder& responder) {
-  daemon_.admin().sign<admin::apply_policy>(body, respond_with_dns_state(responder));
+  admin_.sign<admin::apply_policy>(body, respond_with_dns_state(responder));
 }
 
 void PolicyApi::confirm(const nlohmann::json& body, const local_api::Responder& responder) {
-  daemon_.admin().sign<admin::confirm_policy>(body, respond_with_dns_state(responder));
+  admin_.sign<admin::confirm_policy>(body, respond_with_dns_state(responder));
 }
 
 void PolicyApi::rollback(const nlohmann::json& body, const local_api::Responder& responder) {
-  daemon_.admin().sign<admin::rollback_policy>(body, respond_with_dns_state(responder));
+  admin_.sign<admin::rollback_policy>(body, respond_with_dns_state(responder));
 }
 
 admin::AdminApi::Done PolicyApi::respond_with_dns_state(
@@ -136,7 +142,7 @@ std::vector<doc::Denial> PolicyApi::recent_denials(std::string_view peer) const 
 // Such a node has left the directory, but keeps its pins and its lease.
 std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
   const PeerSpec spec =
-      PeerSpec::parse(peer, daemon_.engine().startup_state().identity.enrollment.network_name);
+      PeerSpec::parse(peer, engine_.startup_state().identity.enrollment.network_name);
   const auto check = [&](const std::string& name,
                          const records::Provenance& from) -> std::optional<Error> {
     const Wall end = records::end_of(node_.authority().tenure_of(from));
@@ -159,12 +165,12 @@ std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
 
 // Adds how the DNS settings apply on this host.
 void PolicyApi::add_dns_state(doc::Policy& policy) const {
-  const NameTable::Sources sources = daemon_.overlay_dns().sources();
-  const NamePublisher* publisher = daemon_.name_publisher();
+  const NameTable::Sources sources = overlay_dns_.sources();
+  const NamePublisher* publisher = host_.name_publisher();
   if (publisher)
     policy.published_in = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
   add_dns_warnings(sources, publisher, policy.warnings);
-  for (const auto& [problem, resolver] : daemon_.overlay_dns().split_problems())
+  for (const auto& [problem, resolver] : overlay_dns_.split_problems())
     policy.warnings.push_back(problem.text + "; " + doc::command_hint(problem));
 }
 

@@ -2,20 +2,22 @@
 #pragma once
 #include <nlohmann/json.hpp>
 
+#include "daemon/api/daemon_services.h"
 #include "daemon/api/name_lookup.h"
+#include "daemon/overlay_dns/overlay_dns.h"
 #include "local_api/admin/admin_api.h"
 #include "local_api/doc/paths.h"
 #include "local_api/doc/policy.h"
 #include "local_api/server/message.h"
 #include "node/node.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
-class Daemon;
-
 class PolicyApi {
  public:
-  explicit PolicyApi(Daemon& daemon);
+  PolicyApi(runtime::Engine& engine, admin::AdminApi& admin, const OverlayDns& overlay_dns,
+            const HostView& host);
 
   void show(const local_api::Responder& responder);
   void diff(const doc::PolicyFileRequest& request, const local_api::Responder& responder);
@@ -38,7 +40,10 @@ class PolicyApi {
   admin::AdminApi::Done respond_with_dns_state(const local_api::Responder& responder) const;
   void add_dns_state(doc::Policy& policy) const;
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  admin::AdminApi& admin_;
+  const OverlayDns& overlay_dns_;
+  const HostView& host_;
   node::Node& node_;
   NameLookup names_;
 };

@@ -2,7 +2,9 @@
 
 #include "base/join_text.h"
 #include "config/edit.h"
-#include "daemon/daemon.h"
+#include "daemon/routing/accept_rules.h"
+#include "daemon/routing/kill_switch.h"
+#include "daemon/routing/network_planner.h"
 #include "local_api/doc/command_hints.h"
 #include "local_api/status/peers.h"
 
@@ -66,11 +68,10 @@ bool follows_policy_in(const node::Node& node, config::Config::Routes routes,
                              [&](const AcceptRule& rule) { return scope.overlaps(*rule.range); });
 }
 
-doc::Route route_row(const Daemon& daemon, const node::RouteEntry& entry,
-                     const std::map<Prefix, Error>& broken) {
-  const node::Node& node = daemon.node();
+doc::Route route_row(const node::Node& node, const NetworkPlanner* planner,
+                     const node::RouteEntry& entry, const std::map<Prefix, Error>& broken) {
   const PeerInfo router = lookup_peer(node, entry.router);
-  if (is_in_use(node, entry) && daemon.routes() && !daemon.routes()->is_installed(entry.range))
+  if (is_in_use(node, entry) && planner && !planner->is_installed(entry.range))
     return {entry.range.text(), router.name, "waiting", "this host has not installed it yet"};
   if (is_in_use(node, entry) && broken.contains(entry.range))
     return {entry.range.text(), router.name, "blocked", broken.at(entry.range).text};
@@ -117,7 +118,7 @@ void RouteApi::respond(const Result<bool, Error>& changed,
 doc::RouteList RouteApi::listing() const {
   std::vector<doc::RouteList::Warning> warnings;
   std::map<Prefix, Error> broken;
-  if (const NetworkPlanner* planner = daemon_.routes()) {
+  if (const NetworkPlanner* planner = host_.routes()) {
     broken = planner->broken();
     const auto warn = [&](const Error& e) { warnings.push_back({e.text, doc::command_hint(e)}); };
     for (const Error& problem : planner->forwarding_problems()) warn(problem);
@@ -127,7 +128,7 @@ doc::RouteList RouteApi::listing() const {
     if (const auto problem = planner->missing_exit()) warn(*problem);
     for (const Error& effect : planner->side_effects()) warn(effect);
   }
-  if (daemon_.is_userspace() && !accept_rules(daemon_.engine()).empty()) {
+  if (host_.is_userspace() && !accept_rules(engine_).empty()) {
     warnings.push_back({"without a TUN device, only the proxy and `ginnel nc` use routes",
                         "ginnel help proxy.listen"});
   }
@@ -135,11 +136,11 @@ doc::RouteList RouteApi::listing() const {
 }
 
 std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& broken) const {
-  const node::Node& node = daemon_.node();
-  const NetworkPlanner* planner = daemon_.routes();
+  const node::Node& node = engine_.node();
+  const NetworkPlanner* planner = host_.routes();
   const bool forwards = planner && !planner->router_failure();
   std::vector<doc::Route> out;
-  for (const AdvertisedRoute& own : daemon_.config().routes.advertise) {
+  for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
     const char* state = !forwards                                ? "failed"
                         : planner->blocked().contains(own.range) ? "blocked"
                                                                  : "own";
@@ -147,8 +148,8 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
         {own.range.text(), node.self().name, state, own.masquerade ? "" : "no masquerading"});
   }
   for (const node::RouteEntry& entry : node.routes().entries()) {
-    doc::Route& route = out.emplace_back(route_row(daemon_, entry, broken));
-    const auto& advertised = daemon_.config().routes.advertise;
+    doc::Route& route = out.emplace_back(route_row(engine_.node(), host_.routes(), entry, broken));
+    const auto& advertised = engine_.config().routes.advertise;
     if (entry.conflict &&
         std::ranges::count(advertised, entry.range, &AdvertisedRoute::range) > 0) {
       route.state = "offered";
@@ -158,11 +159,11 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
       route.note += "; the router does not forward it";
     if (!is_assigned(node, entry)) continue;
     const auto refuses = [&](const RouteScope& scope) { return scope.overlaps(entry.range); };
-    if (!entry.is_accepted && std::ranges::any_of(daemon_.config().routes.refuse, refuses))
+    if (!entry.is_accepted && std::ranges::any_of(engine_.config().routes.refuse, refuses))
       route.state = "refused";
     if (route.note.empty()) route.note = "assigned by the policy";
   }
-  for (const AcceptRule& rule : accept_rules(daemon_.engine())) {
+  for (const AcceptRule& rule : accept_rules(engine_)) {
     if (is_advertised(node, rule)) continue;
     const auto id = node.resolve(rule.via);
     const std::string name = id ? lookup_peer(node, *id).name : revoked_name(node, rule.via);
@@ -179,17 +180,17 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
 }
 
 std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& broken) const {
-  if (!uses_exit(daemon_.engine())) return std::nullopt;
-  const NetworkPlanner* planner = daemon_.routes();
-  doc::Exit out{.state = "waiting", .kill_switch = daemon_.kill_switch().is_intact()};
+  if (!uses_exit(engine_)) return std::nullopt;
+  const NetworkPlanner* planner = host_.routes();
+  doc::Exit out{.state = "waiting", .kill_switch = host_.kill_switch().is_intact()};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
-  if (const auto* route = daemon_.is_userspace() ? find_exit_route(daemon_.node()) : nullptr) {
-    out.via = lookup_peer(daemon_.node(), route->router).name;
+  if (const auto* route = host_.is_userspace() ? find_exit_route(engine_.node()) : nullptr) {
+    out.via = lookup_peer(engine_.node(), route->router).name;
     out.state = "proxy-only";
   }
-  for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
+  for (const node::RouteEntry& entry : engine_.node().routes().entries()) {
     if (!planner || !is_exit(entry.range) || entry.router != planner->exit_node()) continue;
-    const doc::Route route = route_row(daemon_, entry, broken);
+    const doc::Route route = route_row(engine_.node(), host_.routes(), entry, broken);
     out.via = route.via;
     if (out.state != "active") out.state = route.state;
   }
@@ -197,8 +198,8 @@ std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& br
 }
 
 std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target) const {
-  const node::Node& node = daemon_.node();
-  const NetworkPlanner* planner = daemon_.routes();
+  const node::Node& node = engine_.node();
+  const NetworkPlanner* planner = host_.routes();
   const auto address = Address::parse(target);
   if (!address || any_covers(node.local_endpoints().overlay(), Prefix::host(*address)))
     return std::nullopt;
@@ -218,11 +219,11 @@ std::optional<RouteApi::Explanation> RouteApi::explain(const std::string& target
   }
   Explanation out;
   if (best)
-    out.route.advertised =
-        route_row(daemon_, *best, planner ? planner->broken() : std::map<Prefix, Error>());
+    out.route.advertised = route_row(engine_.node(), host_.routes(), *best,
+                                     planner ? planner->broken() : std::map<Prefix, Error>());
   // A router reaches its own subnets directly, whatever wider ranges others offer.
   std::vector<Prefix> own;
-  for (const AdvertisedRoute& route : daemon_.config().routes.advertise) own.push_back(route.range);
+  for (const AdvertisedRoute& route : engine_.config().routes.advertise) own.push_back(route.range);
   const std::optional<Prefix> subnet = is_tunneled ? std::nullopt : longest_match(own, *address);
   if (subnet && !is_exit(*subnet) && (!best || subnet->length >= best->range.length)) {
     // The rows of the own routes come first.
@@ -239,7 +240,7 @@ RouteApi::EditResult RouteApi::add(const doc::RouteChange& request, Routes& rout
   auto route = AdvertisedRoute::parse(request.range);
   if (!route) return Fail(invalid_range_error(request));
   route->masquerade = request.masquerade.value_or(true);
-  for (const Prefix& overlay : daemon_.node().local_endpoints().overlay()) {
+  for (const Prefix& overlay : engine_.node().local_endpoints().overlay()) {
     if (!covers(overlay, route->range)) continue;
     return Fail(route_conflict_error(route->range, {overlay, "for the overlay"}));
   }
@@ -254,12 +255,12 @@ RouteApi::EditResult RouteApi::add(const doc::RouteChange& request, Routes& rout
 // or any member could hijack the traffic by advertising the range.
 Result<std::string, Error> RouteApi::find_sole_router(const AcceptRule& rule) const {
   std::set<std::string> names;
-  for (const node::RouteEntry& entry : daemon_.node().routes().entries()) {
-    if (entry.range == rule.range) names.insert(lookup_peer(daemon_.node(), entry.router).name);
+  for (const node::RouteEntry& entry : engine_.node().routes().entries()) {
+    if (entry.range == rule.range) names.insert(lookup_peer(engine_.node(), entry.router).name);
   }
   // The lookup of the true router may have failed, which must not leave an attacker as the only
   // one.
-  const node::Node& node = daemon_.node();
+  const node::Node& node = engine_.node();
   if (!names.empty() && node.directory_client().is_partial()) {
     for (const Id& id : node.routes().unknown_routers(rule.range)) names.insert(id.text());
   }
@@ -288,11 +289,11 @@ RouteApi::EditResult RouteApi::accept(const doc::RouteChange& request, Routes& r
     return is_same_range(AcceptRule{scope.range, ""}, *rule);
   });
   // A local rule would stop the node from following later changes of the policy.
-  const bool was_refused = routes.refuse != daemon_.config().routes.refuse;
-  if (was_refused && routers.empty() && follows_policy_in(daemon_.node(), routes, {rule->range}))
+  const bool was_refused = routes.refuse != engine_.config().routes.refuse;
+  if (was_refused && routers.empty() && follows_policy_in(engine_.node(), routes, {rule->range}))
     return {};
   const auto conflict =
-      rule->range ? daemon_.node().routes().find_conflict(*rule->range) : std::nullopt;
+      rule->range ? engine_.node().routes().find_conflict(*rule->range) : std::nullopt;
   if (conflict) return Fail(route_conflict_error(*rule->range, *conflict));
   if (routers.empty()) {
     const auto router = find_sole_router(*rule);
@@ -302,7 +303,7 @@ RouteApi::EditResult RouteApi::accept(const doc::RouteChange& request, Routes& r
   std::vector<AcceptRule> rules;
   for (const std::string& router : routers) {
     // Prefer the Id, since a name can be reassigned to another node.
-    const auto id = daemon_.node().resolve(router);
+    const auto id = engine_.node().resolve(router);
     rules.push_back({rule->range, id ? id->text() : router});
   }
   replace_range_entries(routes.accept, rules);
@@ -318,7 +319,7 @@ RouteApi::EditResult RouteApi::remove(const doc::RouteChange& request, Routes& r
   if (std::erase_if(routes.advertise, is_own) > 0) return {};
   const RouteScope scope{rule->range};
   if (std::ranges::count(routes.refuse, scope) > 0) return {};
-  if (follows_policy_in(daemon_.node(), routes, scope)) {
+  if (follows_policy_in(engine_.node(), routes, scope)) {
     routes.refuse.push_back(scope);
     return {};
   }
@@ -345,15 +346,15 @@ void RouteApi::start_change() {
   if (changes_.front().responder.cancelled()) return finish_change(false);
   const Edit edit = changes_.front().edit;
   const doc::RouteChange& request = changes_.front().request;
-  const NetworkPlanner* planner = daemon_.routes();
-  const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !daemon_.is_userspace());
+  const NetworkPlanner* planner = host_.routes();
+  const bool needs_tun = edit == Edit::kAdd || (edit == Edit::kAccept && !host_.is_userspace());
   if (needs_tun && !planner) {
     return finish_change(
         Fail(Error{Errc::kNoTun, "this requires a TUN device, which this node does not have",
                    "ginnel doctor"}));
   }
-  if (const auto loaded = daemon_.reload(); !loaded) return finish_change(Fail(loaded.error()));
-  const Routes before = daemon_.config().routes;
+  if (const auto loaded = reload_(); !loaded) return finish_change(Fail(loaded.error()));
+  const Routes before = engine_.config().routes;
   Routes after = before;
   EditResult done = edit == Edit::kAdd      ? add(request, after)
                     : edit == Edit::kAccept ? accept(request, after)
@@ -380,16 +381,17 @@ void RouteApi::start_change() {
 }
 
 Result<RouteApi::Rewrite, Error> RouteApi::plan_rewrite(const Routes& routes) const {
-  const std::filesystem::path& path = daemon_.config_path();
+  const std::filesystem::path& path = engine_.startup_state().config.path;
   auto text = config::read_config_text(path);
   // An ephemeral node can run without the file.
   std::error_code error;
-  if (daemon_.store().is_discarding() && !std::filesystem::exists(path, error) && !error)
+  if (engine_.startup_state().store.is_discarding() && !std::filesystem::exists(path, error) &&
+      !error)
     text = std::string();
   if (!text) return Fail(text.error());
   auto edited = config::set_key(*text, "routes.advertise", list_literal(routes.advertise));
   if (edited) edited = config::set_key(*edited, "routes.accept", list_literal(routes.accept));
-  if (edited && routes.refuse != daemon_.config().routes.refuse)
+  if (edited && routes.refuse != engine_.config().routes.refuse)
     edited = config::set_key(*edited, "routes.refuse", list_literal(routes.refuse));
   if (!edited) {
     return Fail(Error{Errc::kUsage, "cannot automatically edit " + path.string(),
@@ -402,31 +404,32 @@ Result<RouteApi::Rewrite, Error> RouteApi::plan_rewrite(const Routes& routes) co
 void RouteApi::apply(const Rewrite& rewrite, const std::function<void()>& on_applied) {
   write_config(rewrite, [=, this](const EditResult& written) {
     if (!written) return finish_change(Fail(written.error()));
-    if (const auto loaded = daemon_.reload(); !loaded) return roll_back(rewrite, loaded.error());
-    daemon_.after_network_updates(on_applied);
+    if (const auto loaded = reload_(); !loaded) return roll_back(rewrite, loaded.error());
+    host_.after_network_updates(on_applied, std::nullopt);
   });
 }
 
 void RouteApi::roll_back(const Rewrite& rewrite, Error failure) {
   write_config({rewrite.after, rewrite.before}, [this, failure](const EditResult& written) mutable {
     if (written) {
-      (void)daemon_.reload();
+      (void)reload_();
     } else {
       failure.text += "; cannot undo the change: " + written.error().text;
     }
-    daemon_.after_network_updates([this, failure] { finish_change(Fail(failure)); });
+    host_.after_network_updates([this, failure] { finish_change(Fail(failure)); }, std::nullopt);
   });
 }
 
 void RouteApi::write_config(Rewrite rewrite, Done done) {
-  const auto write = [path = daemon_.config_path(), rewrite = std::move(rewrite)]() -> EditResult {
+  const auto write = [path = engine_.startup_state().config.path,
+                      rewrite = std::move(rewrite)]() -> EditResult {
     // The change may have waited for the disk or for nft, and the user may have edited the file
     // since it was read. That edit must not be lost.
     if (config::read_config_text(path).value_or(std::string()) != rewrite.before)
       return Fail(Error{Errc::kConflict, path.string() + " was edited meanwhile", "try again"});
     return config::write_config_text(path, rewrite.after);
   };
-  daemon_.engine().disk().run(write, std::move(done));
+  engine_.disk().run(write, std::move(done));
 }
 
 }  // namespace ginnel::daemon

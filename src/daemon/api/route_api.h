@@ -6,16 +6,18 @@
 #include <deque>
 
 #include "config/config.h"
+#include "daemon/api/daemon_services.h"
 #include "local_api/doc/paths.h"
 #include "local_api/server/message.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
-class Daemon;
-
 class RouteApi {
  public:
-  explicit RouteApi(Daemon& daemon) : daemon_(daemon) {}
+  RouteApi(runtime::Engine& engine, HostView& host,
+           std::function<Result<config::ReloadPlan, Error>()> reload)
+      : engine_(engine), host_(host), reload_(std::move(reload)) {}
 
   void list(const local_api::Responder& responder);
   void add_route(const doc::RouteChange& request, const local_api::Responder& responder);
@@ -65,7 +67,9 @@ class RouteApi {
   // Errors: kConflict (the file no longer contains `rewrite.before`), and those of writing.
   void write_config(Rewrite rewrite, Done done);
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  HostView& host_;
+  std::function<Result<config::ReloadPlan, Error>()> reload_;
   std::deque<Change> changes_;  // only the first is in progress, since each rewrites the file
 };
 

@@ -4,7 +4,6 @@
 
 #include "base/peer_spec.h"
 #include "daemon/api/wait_reason.h"
-#include "daemon/daemon.h"
 #include "io/clock.h"
 #include "local_api/status/documents.h"
 #include "local_api/status/peers.h"
@@ -26,10 +25,10 @@ bool is_online_wg_client(const node::Node& node, const std::string& name) {
 
 }  // namespace
 
-WaitApi::WaitApi(Daemon& daemon)
-    : daemon_(daemon), alarm_(daemon.loop().add_alarm([this] { check_all(); })) {}
+WaitApi::WaitApi(runtime::Engine& engine, HostView& host)
+    : engine_(engine), host_(host), alarm_(engine.loop().add_alarm([this] { check_all(); })) {}
 
-WaitApi::~WaitApi() { daemon_.loop().remove(alarm_); }
+WaitApi::~WaitApi() { engine_.loop().remove(alarm_); }
 
 void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& responder) {
   if (std::ranges::count(kWaitConditions, request.condition) == 0) {
@@ -47,15 +46,15 @@ void WaitApi::wait(const doc::WaitRequest& request, const local_api::Responder& 
   if (condition.peer.empty()) return start();
   // Another program may just have removed the peer's name.
   const Nanoseconds timeout = request.timeout.value_or(Reconciler::kQueryTimeout);
-  daemon_.after_checking_names(start, std::min(timeout, Reconciler::kQueryTimeout));
+  host_.after_checking_names(start, std::min(timeout, Reconciler::kQueryTimeout));
 }
 
 void WaitApi::check_all() {
   const Instant now = io::now();
-  const node::StatusSnapshot status = daemon_.node().status().snapshot_without_peers(now);
+  const node::StatusSnapshot status = engine_.node().status().snapshot_without_peers(now);
   std::erase_if(conditions_,
                 [&](Condition& condition) { return try_complete(condition, status, now); });
-  if (!conditions_.empty()) daemon_.loop().set(alarm_, now + kWaitPollInterval);
+  if (!conditions_.empty()) engine_.loop().set(alarm_, now + kWaitPollInterval);
 }
 
 bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& status,
@@ -67,8 +66,8 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
   condition.awaits_name = is_satisfied(condition, status);
   if (condition.awaits_name && are_names_ready(condition)) {
     // The peer or the rules may have brought routes, which the caller is about to use.
-    daemon_.after_network_updates([responder = condition.responder] { responder.ok(R"({"v":1})"); },
-                                  Reconciler::kQueryTimeout);
+    host_.after_network_updates([responder = condition.responder] { responder.ok(R"({"v":1})"); },
+                                Reconciler::kQueryTimeout);
     return true;
   }
   if (PeerSpec::parse(condition.peer, status.network).has_foreign_domain()) {
@@ -83,7 +82,7 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
   if (condition.kind == "direct" && condition.ping_at <= now) {
     constexpr std::uint64_t kUntrackedPingId = 0;
     condition.ping_at = now + kWaitPingInterval;
-    (void)daemon_.node().pings().send(now, condition.peer, kUntrackedPingId, 1, 0);
+    (void)engine_.node().pings().send(now, condition.peer, kUntrackedPingId, 1, 0);
   }
   if (condition.notify_at && *condition.notify_at <= now) {
     condition.notify_at.reset();
@@ -95,9 +94,9 @@ bool WaitApi::try_complete(Condition& condition, const node::StatusSnapshot& sta
 // A script that waits for a peer is likely to resolve its name next.
 bool WaitApi::are_names_ready(const Condition& condition) const {
   if (condition.peer.empty() && condition.kind != "names") return true;
-  const auto id = daemon_.node().resolve(condition.peer);
-  const std::string name = id ? lookup_peer(daemon_.node(), *id).name : condition.peer;
-  return daemon_.is_name_published(name);
+  const auto id = engine_.node().resolve(condition.peer);
+  const std::string name = id ? lookup_peer(engine_.node(), *id).name : condition.peer;
+  return host_.is_name_published(name);
 }
 
 const node::HubStatus* WaitApi::find_matching_hub(const Condition& condition,
@@ -111,21 +110,21 @@ const node::HubStatus* WaitApi::find_matching_hub(const Condition& condition,
 
 bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapshot& status) const {
   if (condition.kind == "hub") return false;  // see find_matching_hub()
-  const node::RecordService& records = daemon_.node().replication();
+  const node::RecordService& records = engine_.node().replication();
   if (records.is_incomplete() && !records.has_lost_records()) return false;
   if (condition.kind == "rules") return true;
   if (condition.kind == "names") {
-    const node::Node& node = daemon_.node();
+    const node::Node& node = engine_.node();
     return node.directory_client().is_loaded() || (node.is_hub() && !node.hub_client().is_lost());
   }
   if (condition.peer.empty()) {
     return std::ranges::any_of(
         status.hubs, [](const node::HubStatus& hub) { return hub.state == PeerState::kOnline; });
   }
-  const auto id = daemon_.node().resolve(condition.peer);
-  if (!id) return is_online_wg_client(daemon_.node(), condition.peer);
+  const auto id = engine_.node().resolve(condition.peer);
+  if (!id) return is_online_wg_client(engine_.node(), condition.peer);
   if (*id == status.id) return true;
-  const PeerInfo info = lookup_peer(daemon_.node(), *id);
+  const PeerInfo info = lookup_peer(engine_.node(), *id);
   if (condition.kind == "direct") return doc::is_direct(info.path.kind);
   return info.state == PeerState::kOnline;
 }
@@ -133,16 +132,16 @@ bool WaitApi::is_satisfied(const Condition& condition, const node::StatusSnapsho
 std::string WaitApi::pending_reason(const Condition& condition) const {
   if (condition.peer.empty()) return "no hub has responded yet";
   if (condition.awaits_name) return condition.peer + " does not resolve on this host yet";
-  const auto reason = wait_reason(daemon_.node(), io::now(), condition.peer);
+  const auto reason = wait_reason(engine_.node(), io::now(), condition.peer);
   return reason.value_or(condition.peer + " is not " + condition.kind + " yet");
 }
 
 Error WaitApi::timeout_error(const Condition& condition) const {
   if (condition.peer.empty()) {
-    for (const node::HubStatus& hub : daemon_.node().status().hubs()) {
+    for (const node::HubStatus& hub : engine_.node().status().hubs()) {
       if (hub.diagnosis) return *hub.diagnosis;
     }
-    if (const auto closed = daemon_.node().replication().incompleteness())
+    if (const auto closed = engine_.node().replication().incompleteness())
       return {Errc::kTimeout, closed->text, "ginnel status"};
     return {Errc::kTimeout, "timed out waiting for a hub", "ginnel status"};
   }
@@ -150,8 +149,8 @@ Error WaitApi::timeout_error(const Condition& condition) const {
     return {Errc::kTimeout, condition.peer + " is online, but does not resolve on this host",
             "run `ginnel doctor`, or set dns.names to \"off\" if you do not need names"};
   }
-  const auto id = daemon_.node().resolve(condition.peer);
-  const bool is_wg_client = daemon_.node().is_unresolvable(condition.peer);
+  const auto id = engine_.node().resolve(condition.peer);
+  const bool is_wg_client = engine_.node().is_unresolvable(condition.peer);
   if (!id && !is_wg_client) return id.error();
   return {Errc::kTimeout, condition.peer + " was not " + condition.kind + " before the timeout",
           "ginnel why " + condition.peer};

@@ -3,18 +3,18 @@
 #pragma once
 #include <list>
 
+#include "daemon/api/daemon_services.h"
 #include "io/event_loop.h"
 #include "local_api/doc/calls.h"
 #include "local_api/server/message.h"
 #include "node/core/snapshot.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
 
-class Daemon;
-
 class WaitApi {
  public:
-  explicit WaitApi(Daemon& daemon);
+  WaitApi(runtime::Engine& engine, HostView& host);
   ~WaitApi();
   WaitApi(const WaitApi&) = delete;
   WaitApi& operator=(const WaitApi&) = delete;
@@ -44,7 +44,8 @@ class WaitApi {
   std::string pending_reason(const Condition& condition) const;
   Error timeout_error(const Condition& condition) const;
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  HostView& host_;
   std::list<Condition> conditions_;
   io::Alarm alarm_;
 };

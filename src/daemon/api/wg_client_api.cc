@@ -4,7 +4,7 @@
 #include "config/route_keys.h"
 #include "config/values.h"
 #include "daemon/api/wg_choices.h"
-#include "daemon/daemon.h"
+#include "daemon/tun/tun_link.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/doc/command_hints.h"
@@ -33,11 +33,11 @@ json parse_remote_document(ConstBytes bytes) {
 }
 
 // The overlay plus the routes that this node advertises or uses.
-Result<std::vector<std::string>, Error> exported_ranges(const Daemon& daemon,
+Result<std::vector<std::string>, Error> exported_ranges(const runtime::Engine& engine,
                                                         const doc::WgExportRequest& request) {
-  const node::Node& node = daemon.node();
+  const node::Node& node = engine.node();
   std::vector<Prefix> ranges = node.local_endpoints().overlay();
-  for (const AdvertisedRoute& own : daemon.config().routes.advertise) ranges.push_back(own.range);
+  for (const AdvertisedRoute& own : engine.config().routes.advertise) ranges.push_back(own.range);
   for (const node::RouteEntry& entry : node.routes().entries()) {
     if (is_in_use(node, entry)) ranges.push_back(entry.range);
   }
@@ -53,7 +53,8 @@ Result<std::vector<std::string>, Error> exported_ranges(const Daemon& daemon,
   return out;
 }
 
-Result<std::string, Error> exported_endpoint(Daemon& daemon, const doc::WgExportRequest& request) {
+Result<std::string, Error> exported_endpoint(const runtime::Engine& engine,
+                                             const doc::WgExportRequest& request) {
   if (!request.endpoint.empty()) {
     const auto parsed = config::parse_hub_address(request.endpoint);
     if (parsed && !parsed->key) return request.endpoint;
@@ -61,37 +62,18 @@ Result<std::string, Error> exported_endpoint(Daemon& daemon, const doc::WgExport
                                    "--endpoint " + request.endpoint + " is not a valid HOST:PORT",
                                    "example: --endpoint vpn.example.org:7700"));
   }
-  const auto& hub = daemon.config().hub;
+  const auto& hub = engine.config().hub;
   if (hub && !hub->public_addresses.empty() && !hub->public_addresses.front().endpoint())
     return config::format_hub_address(hub->public_addresses.front());
-  const auto own = daemon.node().local_endpoints().wg_client_endpoint();
+  const auto own = engine.node().local_endpoints().wg_client_endpoint();
   if (own && !own->address.is_private() && !own->address.is_loopback()) return own->text();
   const std::string reason = own ? ", only " + own->address.text() : "";
-  return Fail(
-      export_usage_error(request,
-                         daemon.node().self().name + " has no public address" + reason +
-                             ", and WireGuard clients cannot use hole punching or relays",
-                         "add the client on a public node (--via NODE), or forward UDP port " +
-                             std::to_string(daemon.port()) + " and pass --endpoint HOST:PORT"));
-}
-
-// The DNS server starts with the first client, so its address is a prediction.
-Result<doc::WgExport, Error> gateway_settings(Daemon& daemon, const doc::WgExportRequest& request) {
-  const auto endpoint = exported_endpoint(daemon, request);
-  if (!endpoint) return Fail(endpoint.error());
-  const auto ranges = exported_ranges(daemon, request);
-  if (!ranges) return Fail(ranges.error());
-  doc::WgExport out{
-      .mtu = daemon.status_info().mtu, .allowed_ips = *ranges, .node = {.endpoint = *endpoint}};
-  const std::vector<Address> addresses = daemon.tun_addresses();
-  if (const auto& failure = daemon.overlay_dns().failure()) {
-    out.warning = failure->text;
-  } else if (addresses.empty()) {
-    out.warning = "DNS for WireGuard clients is unavailable: no TUN device";
-  } else {
-    out.dns = {addresses.front().text(), daemon.overlay_dns().names().domain()};
-  }
-  return out;
+  return Fail(export_usage_error(
+      request,
+      engine.node().self().name + " has no public address" + reason +
+          ", and WireGuard clients cannot use hole punching or relays",
+      "add the client on a public node (--via NODE), or forward UDP port " +
+          std::to_string(engine.local().port) + " and pass --endpoint HOST:PORT"));
 }
 
 Result<node::WgClientOptions, Error> parse_client(const node::Node& node,
@@ -189,12 +171,34 @@ std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
 
 }  // namespace
 
-WgClientApi::WgClientApi(Daemon& daemon) : daemon_(daemon) {
-  daemon_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
+// The DNS server starts with the first client, so its address is a prediction.
+Result<doc::WgExport, Error> WgClientApi::gateway_settings(
+    const doc::WgExportRequest& request) const {
+  const auto endpoint = exported_endpoint(engine_, request);
+  if (!endpoint) return Fail(endpoint.error());
+  const auto ranges = exported_ranges(engine_, request);
+  if (!ranges) return Fail(ranges.error());
+  doc::WgExport out{
+      .mtu = tun_mtu(engine_.config()), .allowed_ips = *ranges, .node = {.endpoint = *endpoint}};
+  const std::vector<Address> addresses = host_.tun_addresses();
+  if (const auto& failure = overlay_dns_.failure()) {
+    out.warning = failure->text;
+  } else if (addresses.empty()) {
+    out.warning = "DNS for WireGuard clients is unavailable: no TUN device";
+  } else {
+    out.dns = {addresses.front().text(), overlay_dns_.names().domain()};
+  }
+  return out;
+}
+
+WgClientApi::WgClientApi(runtime::Engine& engine, admin::AdminApi& admin,
+                         const OverlayDns& overlay_dns, const HostView& host)
+    : engine_(engine), admin_(admin), overlay_dns_(overlay_dns), host_(host) {
+  engine_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
 }
 
 void WgClientApi::add_client(const ExportCall& call, const local_api::Responder& responder) {
-  node::Node& node = daemon_.node();
+  node::Node& node = engine_.node();
   auto parsed = parse_client(node, call.request);
   if (!parsed) return responder.fail(parsed.error());
   node::WgClientOptions client = *std::move(parsed);
@@ -235,8 +239,8 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
     if (!profile) return responder.fail(profile.error());
     sign_client(call, client, *profile, *settings, admin::respond_to(responder));
   };
-  if (client.gateway == node.self().id) return on_settings(gateway_settings(daemon_, request));
-  const std::uint64_t id = daemon_.next_call_id();
+  if (client.gateway == node.self().id) return on_settings(gateway_settings(request));
+  const std::uint64_t id = engine_.next_call_id();
   pending_.emplace(id, on_settings);
   node.messages().request(io::now(), id, client.gateway.text(), kWgClientChannel,
                           bytes_of(doc::encode(request)), kWgClientCallTimeout);
@@ -247,10 +251,10 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
 void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& client,
                               const records::WgProfile& profile, const doc::WgExport& settings,
                               const admin::AdminApi::Done& done) {
-  node::Node& node = daemon_.node();
+  node::Node& node = engine_.node();
   const bool replaces = call.request.replace;
   const auto sign = [=, this, &node]() -> admin::Response {
-    if (daemon_.disk_error()) return Fail(*daemon_.disk_error());
+    if (engine_.disk_error()) return Fail(*engine_.disk_error());
     const node::Peer* peer = node.directory().find(client.gateway);
     if (!peer && client.gateway != node.self().id)
       return Fail(Error{Errc::kUnknownPeer, "the gateway is no longer a member", "ginnel peers"});
@@ -271,7 +275,7 @@ void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOption
   };
   // Storing or delivering the record can fail after it was signed.
   const bool existed = node.clients().holder_of_name(client.name).has_value();
-  daemon_.admin().run(call.credentials, sign, [=, &node](const admin::Response& response) {
+  admin_.run(call.credentials, sign, [=, &node](const admin::Response& response) {
     if (response || existed || !node.clients().find(client.name)) return done(response);
     done(Fail(Error{response.error().code, response.error().text,
                     "then run `ginnel revoke " + client.name + "`, and export it again"}));
@@ -286,7 +290,7 @@ bool WgClientApi::handle(const node::Event& event) {
   }
   const auto* ready = std::get_if<node::RequestReady>(&event);
   if (!ready || ready->channel != kWgClientChannel) return false;
-  node::Node& core = daemon_.node();
+  node::Node& core = engine_.node();
   while (const auto request = core.receiver().take(io::now(), ready->from, kWgClientChannel,
                                                    node::KcpStreamKind::kRequests)) {
     const Settings settings = serve(ready->from, request->data);
@@ -298,7 +302,7 @@ bool WgClientApi::handle(const node::Event& event) {
 }
 
 WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& completed) const {
-  const std::string name = lookup_peer(daemon_.node(), completed.peer).name;
+  const std::string name = lookup_peer(engine_.node(), completed.peer).name;
   const json reply = completed.reply ? parse_remote_document(*completed.reply) : json();
   if (reply.is_object()) {
     const std::string_view text = as_string_view(*completed.reply);
@@ -313,7 +317,7 @@ WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& comp
 
 // Changes nothing, but only admins need to know this node's routes.
 WgClientApi::Settings WgClientApi::serve(const Id& from, ConstBytes request) const {
-  const node::Node& node = daemon_.node();
+  const node::Node& node = engine_.node();
   if (!node.authority().admin_key_of(from) || node.authority().uses_shared_secret()) {
     return Fail(Error{
         Errc::kDenied,
@@ -322,7 +326,7 @@ WgClientApi::Settings WgClientApi::serve(const Id& from, ConstBytes request) con
   }
   const auto wanted = doc::decode_request<doc::WgExportRequest>(parse_remote_document(request));
   if (!wanted) return Fail(wanted.error());
-  return gateway_settings(daemon_, *wanted);
+  return gateway_settings(*wanted);
 }
 
 }  // namespace ginnel::daemon

@@ -15,7 +15,7 @@ DnsRelay::DnsRelay(runtime::Engine& engine, Options options)
 
 std::shared_ptr<void> DnsRelay::send(const Id& via, const wire::RelayedQuery& query,
                                      UpstreamQuery::Done done) {
-  const std::uint64_t call = options_.next_call_id();
+  const std::uint64_t call = engine_.next_call_id();
   sent_.emplace(call, std::move(done));
   engine_.node().messages().request(io::now(), call, via.text(), node::kDnsRelayChannel,
                                     wire::to_bytes(query), UpstreamQuery::kTimeout);

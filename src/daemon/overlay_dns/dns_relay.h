@@ -22,7 +22,6 @@ class DnsRelay {
   static constexpr std::ptrdiff_t kQueriesPerGatewayMax = 128;
 
   struct Options {
-    std::function<std::uint64_t()> next_call_id;
     std::function<const NameTable&()> names;
     std::function<bool()> has_tun;
   };

@@ -21,10 +21,9 @@ const node::RouteTable::Route* route_for_query(const node::Node& node, const Add
 
 }  // namespace
 
-void OverlayDns::open_relay(std::function<std::uint64_t()> next_call_id) {
-  relay_.emplace(
-      engine_, DnsRelay::Options{std::move(next_call_id), std::bind_front(&OverlayDns::names, this),
-                                 [this] { return routes_ != nullptr; }});
+void OverlayDns::open_relay() {
+  relay_.emplace(engine_, DnsRelay::Options{std::bind_front(&OverlayDns::names, this),
+                                            [this] { return routes_ != nullptr; }});
 }
 
 // Hubs also know who holds the names of offline nodes, but publish only those of their peers.

@@ -18,7 +18,7 @@ class OverlayDns {
       : engine_(engine), routes_(routes), lookups_(lookups), resume_(std::move(resume)) {}
 
   // Call once the engine is open, and before update().
-  void open_relay(std::function<std::uint64_t()> next_call_id);
+  void open_relay();
   // Returns true if the event was for the DnsRelay.
   bool handle(const node::Event& event) { return relay_ && relay_->handle(event); }
 

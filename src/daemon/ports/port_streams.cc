@@ -3,7 +3,6 @@
 #include <cerrno>
 
 #include "base/internet.h"
-#include "daemon/daemon.h"
 #include "daemon/tcp_switch/connection_count.h"
 #include "io/clock.h"
 #include "proto/wire/port_stream.h"
@@ -63,40 +62,46 @@ int errno_of_reset(const Error& error) {
 
 }  // namespace
 
-PortStreams::PortStreams(Daemon& daemon) : daemon_(daemon), streams_(daemon.node().streams()) {
+PortStreams::PortStreams(runtime::Engine& engine,
+                         const std::unique_ptr<tcp_switch::TcpSwitch>& tcp_switch,
+                         bool is_userspace)
+    : engine_(engine),
+      tcp_switch_(tcp_switch),
+      is_userspace_(is_userspace),
+      streams_(engine.node().streams()) {
   using HostStack = node::Streams::HostStack;
-  streams_.set_host_stack(daemon.is_userspace() ? HostStack::kUserspace : HostStack::kKernel);
+  streams_.set_host_stack(is_userspace ? HostStack::kUserspace : HostStack::kKernel);
 }
 
 std::optional<Id> PortStreams::node_at(const Address& address) const {
-  const node::PeerRecord& self = daemon_.node().self();
+  const node::PeerRecord& self = engine_.node().self();
   if (std::ranges::count(self.addresses, address) > 0) return self.id;
-  const node::Peer* const peer = daemon_.node().directory().find_address(address);
+  const node::Peer* const peer = engine_.node().directory().find_address(address);
   return peer ? std::optional(peer->record.id) : std::nullopt;
 }
 
 // A certificate can contain an address that another node holds.
 bool PortStreams::owns_addresses(const Entry& entry) const {
-  const std::vector<Address>& own = daemon_.node().self().addresses;
-  const node::Peer* const holder = daemon_.node().directory().find_address(entry.peer_address);
+  const std::vector<Address>& own = engine_.node().self().addresses;
+  const node::Peer* const holder = engine_.node().directory().find_address(entry.peer_address);
   return holder && holder->record.id == entry.peer &&
          std::ranges::count(own, entry.own_address) > 0 &&
          std::ranges::count(own, entry.peer_address) == 0;
 }
 
 void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
-  const node::Peer* const peer = daemon_.node().directory().find_address(to.address);
+  const node::Peer* const peer = engine_.node().directory().find_address(to.address);
   // With a TUN device, packets are no alternative, and the TCP switch has its own limit.
-  const bool is_counted = daemon_.is_userspace();
+  const bool is_counted = is_userspace_;
   // Only the packet filter knows that an exit node's resolver needs no rule.
   if (!peer || (is_counted && (to.port == kOverlayDnsPort ||
                                !has_capacity(Pool::kPeers, peer->record.id, to.port))))
     return pipe->fail(tcp_switch::kNoStream);
   const Id id = peer->record.id;
-  const std::uint64_t call = daemon_.next_call_id();
+  const std::uint64_t call = engine_.next_call_id();
   opening_[call] = {std::move(pipe),
                     id,
-                    address_of(daemon_.node().self(), to.address.is_v4()),
+                    address_of(engine_.node().self(), to.address.is_v4()),
                     to.address,
                     is_counted ? Pool::kPeers : Pool::kNone,
                     id,
@@ -132,7 +137,7 @@ void PortStreams::open_published(const Address& source, const Endpoint& to,
 
 bool PortStreams::handle(const node::Event& event) {
   if (std::holds_alternative<node::PortsChanged>(event)) {
-    daemon_.tcp_switch().set_published(streams_.take_address_ports());
+    tcp_switch_->set_published(streams_.take_address_ports());
     return true;
   }
   if (const auto* readable = std::get_if<node::StreamReadable>(&event))
@@ -167,23 +172,23 @@ bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
     return true;
   }
   if (id.is_local || !channel->is_by_address()) return false;
-  if (daemon_.is_userspace() && !daemon_.config().ports.serve.contains(channel->port)) return false;
+  if (is_userspace_ && !engine_.config().ports.serve.contains(channel->port)) return false;
 
   const bool is_v4 = channel->via == wire::PortChannel::Via::kIpv4;
-  const node::Peer* const peer = daemon_.node().directory().find(id.peer);
+  const node::Peer* const peer = engine_.node().directory().find(id.peer);
   Entry entry{{},
               id.peer,
-              address_of(daemon_.node().self(), is_v4),
+              address_of(engine_.node().self(), is_v4),
               peer ? address_of(peer->record, is_v4) : Address()};
   if (!owns_addresses(entry) || !has_capacity(Pool::kPeers, id.peer, channel->port)) {
-    daemon_.node().count_drop(owns_addresses(entry) ? node::DropReason::kTableFull
+    engine_.node().count_drop(owns_addresses(entry) ? node::DropReason::kTableFull
                                                     : node::DropReason::kNoRoute);
     streams_.reject(id, wire::StreamReset::Code::kRejected);
   } else if (streams_.accept(id)) {
     entry.pool = Pool::kPeers;
     entry.remote = id.peer;
     entry.port = channel->port;
-    entry.pipe = daemon_.tcp_switch().accept_stream(
+    entry.pipe = tcp_switch_->accept_stream(
         {entry.own_address.text(), channel->port, entry.peer_address}, format_status);
     add(id, std::move(entry));
   }
@@ -195,7 +200,7 @@ void PortStreams::connect_for_program(const node::StreamId& id, const Id& host,
                                       std::uint16_t port) {
   if (!has_capacity(Pool::kPrograms, host, port))
     return streams_.reject(id, wire::StreamReset::Code::kRejected);
-  add(id, {.pipe = daemon_.tcp_switch().accept_stream({host.text(), port}, format_status),
+  add(id, {.pipe = tcp_switch_->accept_stream({host.text(), port}, format_status),
            .peer = id.peer,
            .pool = Pool::kPrograms,
            .remote = host,

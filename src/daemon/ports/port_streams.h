@@ -4,11 +4,11 @@
 #pragma once
 #include "daemon/tcp_switch/proxy_handshake.h"
 #include "daemon/tcp_switch/stream_pipe.h"
+#include "daemon/tcp_switch/tcp_switch.h"
 #include "node/messaging/streams.h"
+#include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
-
-class Daemon;
 
 class PortStreams {
  public:
@@ -16,7 +16,8 @@ class PortStreams {
   static constexpr std::size_t kStreamsMax = 512;
   static constexpr std::size_t kStreamsPerPeerMax = 128;
 
-  explicit PortStreams(Daemon& daemon);
+  PortStreams(runtime::Engine& engine, const std::unique_ptr<tcp_switch::TcpSwitch>& tcp_switch,
+              bool is_userspace);
   PortStreams(const PortStreams&) = delete;
 
   // Connects `pipe` to `to`, or fails it.
@@ -55,7 +56,9 @@ class PortStreams {
   void receive(const node::StreamId& id, State& state);
   void transmit(const node::StreamId& id, Entry& entry, State& state);
 
-  Daemon& daemon_;
+  runtime::Engine& engine_;
+  const std::unique_ptr<tcp_switch::TcpSwitch>& tcp_switch_;  // set after this is constructed
+  const bool is_userspace_;
   node::Streams& streams_;
   std::map<std::uint64_t, Entry> opening_;  // by call
   std::map<node::StreamId, Entry> entries_;

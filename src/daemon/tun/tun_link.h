@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "config/config.h"
 #include "daemon/tun/persistent_device.h"
 #include "dataplane/receiver.h"
 #include "io/linux/netlink.h"
@@ -29,6 +30,10 @@ struct TunLinkOptions {
   std::size_t queues = 1;
   std::optional<PersistentDevice> persistence{};
 };
+
+inline std::uint32_t tun_mtu(const config::Config& config) {
+  return config.tun.mtu.value_or(TunLinkOptions{}.mtu_bytes);
+}
 
 class TunLink {
  public:

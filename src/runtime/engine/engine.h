@@ -105,6 +105,8 @@ class Engine {
 
   node::Node& node() { return *node_; }
   const node::Node& node() const { return *node_; }
+  // Allocates the ID that matches an asynchronous node call with its completion event.
+  std::uint64_t next_call_id() { return ++last_call_id_; }
   // Null unless the node is a hub that can serve the key-value store.
   kv::Driver* kv_driver() { return kv_driver_.get(); }
   // Calls `done` once the metadata writes so far are saved. An ephemeral node saves nothing.
@@ -208,6 +210,7 @@ class Engine {
   io::ReceiveBatch batch_{16};
   std::optional<SearchSockets> search_sockets_;
   std::unique_ptr<node::Node> node_;
+  std::uint64_t last_call_id_ = 0;
   std::optional<BeaconSocket> beacons_;
   std::unique_ptr<kv::Driver> kv_driver_;
   bool forwarding_threads_;
