@@ -2,7 +2,7 @@
 # A plain CMake build and install with Clang, on a fresh system (see tools/debian-root) that lacks
 # the optional dependencies.
 set -euo pipefail
-./dev deps library clang python3-pytest iproute2 lib{cli11,ldns,lwip,qrcodegen,spdlog}-dev
+./dev deps library clang python3-pytest iproute2 lib{cli11,ldns,lwip,qrcodegen,seccomp,spdlog}-dev
 export CC=clang CXX=clang++
 
 # One error lists everything that is missing.

@@ -13,8 +13,8 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 README = (HERE.parents[1] / "README.md").read_text(encoding="utf-8")
-BUNDLED = ("boost cli11 curl fmtlib gcc glibc ldns libcap libisal libsodium lwip nlohmann node-d3-force openssl "
-           "qr-code-generator re2 spdlog sqlite systemd tomlplusplus Apache-2.0 LGPL-2.1").split()
+BUNDLED = ("boost cli11 curl fmtlib gcc glibc ldns libcap libisal libseccomp libsodium lwip nlohmann node-d3-force "
+           "openssl qr-code-generator re2 spdlog sqlite systemd tomlplusplus Apache-2.0 LGPL-2.1").split()
 
 
 def readme_block(language, containing):

@@ -8,5 +8,6 @@ ginnel_module(tcp_switch
   SOURCES dialer.cc dns_lookup.cc tcp_switch.cc proxy_handshake.cc sandbox.cc
     session.cc stack_driver.cc stack_link.cc stack_process.cc stream_pipe.cc tun_bridge.cc
   DEPS ginnel_bridge ginnel_dns ginnel_http ginnel_runtime_forwarding ginnel_userspace_tcp
-  TESTS session_test.cc stack_process_test.cc tcp_stack_test.cc
-  TEST_DEPS PkgConfig::GINNEL_LWIP)
+  TESTS sandbox_test.cc session_test.cc stack_process_test.cc tcp_stack_test.cc
+  TEST_DEPS PkgConfig::GINNEL_LWIP PkgConfig::GINNEL_SECCOMP)
+target_link_libraries(ginnel_tcp_switch PRIVATE PkgConfig::GINNEL_SECCOMP)

@@ -1,28 +1,20 @@
 #include "daemon/tcp_switch/sandbox.h"
 
-#include <linux/audit.h>
-#include <linux/elf.h>
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
+#include <seccomp.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <bit>
 #include <cerrno>
-#include <vector>
+#include <cstdint>
 
 #include "io/linux/privileges.h"
 #include "io/system_error.h"
-
-// The linker defines this as the program's ELF header. Both classes have e_machine at one offset.
-extern "C" const Elf32_Ehdr __ehdr_start;  // NOLINT
 
 namespace ginnel::tcp_switch {
 namespace {
 
 // clang-format off
-constexpr std::uint32_t kAllowedCalls[] = {
+constexpr int kAllowedCalls[] = {
     SYS_read, SYS_write, SYS_writev, SYS_close, SYS_ppoll, SYS_clock_gettime,
     SYS_brk, SYS_munmap, SYS_mremap, SYS_madvise, SYS_exit_group, SYS_setitimer,
     SYS_getpid, SYS_gettid, SYS_rt_sigprocmask,  // for abort()
@@ -35,50 +27,36 @@ constexpr std::uint32_t kAllowedCalls[] = {
 };
 // clang-format on
 
-constexpr bool kIsLittleEndian = std::endian::native == std::endian::little;
+constexpr std::uint32_t kDeny = SCMP_ACT_ERRNO(EPERM);
 
-// The program's AUDIT_ARCH_* value. The numbers of the calls mean something else in other ABIs.
-std::uint32_t native_architecture() {
-  std::uint32_t out = __ehdr_start.e_machine;
-  if (sizeof(void*) == 8) out |= __AUDIT_ARCH_64BIT;
-  if (kIsLittleEndian) out |= __AUDIT_ARCH_LE;
-  return out;
-}
-
-std::vector<sock_filter> make_seccomp_filter() {
-  constexpr sock_filter kAllow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
-  std::vector<sock_filter> out;
-  const auto load = [&](std::uint32_t offset) {
-    out.push_back(BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offset));
-  };
-  const auto deny_unless = [&](std::uint32_t value) {
-    out.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0));
-    out.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM));
-  };
-  load(offsetof(seccomp_data, arch));
-  deny_unless(native_architecture());
-  load(offsetof(seccomp_data, nr));
-  for (const std::uint32_t call : kAllowedCalls) {
-    out.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1));
-    out.push_back(kAllow);
+// Returns 0, or the negative error number of libseccomp.
+int load_filter(scmp_filter_ctx filter) {
+  // The numbers of the calls mean something else in other ABIs, such as i386 and x32.
+  if (const int error = ::seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, kDeny)) return error;
+  for (const int call : kAllowedCalls) {
+    if (const int error = ::seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0)) return error;
   }
-  // abort() may signal this process.
-  deny_unless(SYS_tgkill);
-  load(offsetof(seccomp_data, args) + (kIsLittleEndian ? 0 : 4));
-  deny_unless(::getpid());
-  out.push_back(kAllow);
-  return out;
+  // abort() may signal this process. A pid_t fills only the low half of a 64-bit register.
+  const scmp_arg_cmp own_pid{0, SCMP_CMP_MASKED_EQ, UINT32_MAX,
+                             static_cast<scmp_datum_t>(::getpid())};
+  if (const int error = ::seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SYS_tgkill, 1, &own_pid))
+    return error;
+  const int error = ::seccomp_load(filter);
+  return error == -ECANCELED ? -errno : error;  // ECANCELED stands for any error of the kernel
 }
 
 }  // namespace
 
-// Uses prctl(), because the service's own filter does not allow seccomp().
 Result<void, Error> enter_sandbox() {
   if (auto restricted = io::restrict_privileges({}); !restricted) return restricted;
-  std::vector<sock_filter> filter = make_seccomp_filter();
-  const sock_fprog program{static_cast<unsigned short>(filter.size()), filter.data()};
-  if (::prctl(PR_SET_SECCOMP, static_cast<unsigned long>(SECCOMP_MODE_FILTER), &program) != 0)
-    return Fail(io::system_error(errno, Errc::kInternal, "install a seccomp filter"));
+  // The service's own filter does not allow seccomp(), and another one may kill its caller. At API
+  // level 1, libseccomp uses only prctl().
+  ::seccomp_api_set(1);
+  const scmp_filter_ctx filter = ::seccomp_init(kDeny);
+  const int error = filter ? load_filter(filter) : -ENOMEM;
+  ::seccomp_release(filter);
+  if (error != 0)
+    return Fail(io::system_error(-error, Errc::kInternal, "install a seccomp filter"));
   return {};
 }
 

@@ -1,16 +1,13 @@
 #include "daemon/tcp_switch/stack_process.h"
 
-#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <sys/prctl.h>
-#include <sys/ptrace.h>
 #include <sys/socket.h>
 
 #include <csignal>
 
 #include <lwip/udp.h>
 
-#include "daemon/tcp_switch/sandbox.h"
 #include "daemon/tcp_switch/stack_driver.h"
 #include "daemon/tcp_switch/testing/stack_peer.h"
 #include "daemon/tcp_switch/tun_bridge.h"
@@ -217,19 +214,6 @@ TEST_F(StackProcessTest, BridgeRemembersNewEmbeddedNodesWhenItsTableIsFull) {
   }
   bridge.remember_embedded(kPeerAddress);
   EXPECT_TRUE(takes_repeated_syn(kPeerAddress));
-}
-
-TEST_F(StackProcessTest, SandboxDeniesFilesSocketsAndOtherProcesses) {
-  const pid_t parent = ::getpid();
-  auto child = io::ChildProcess::fork([&](io::Fd) {
-    if (!enter_sandbox()) return 1;
-    if (::open("/dev/null", O_RDONLY) >= 0) return 2;
-    if (::socket(AF_UNIX, SOCK_STREAM, 0) >= 0) return 3;
-    if (::ptrace(PTRACE_SEIZE, parent, nullptr, nullptr) == 0) return 4;
-    if (::kill(parent, 0) == 0 || ::tgkill(parent, parent, 0) == 0) return 5;
-    return 0;
-  });
-  EXPECT_EQ(child->wait().code, 0);
 }
 
 TEST(StackLinkTest, FailsIfTheOtherEndExceedsTheWindow) {
