@@ -198,7 +198,8 @@ def c_callback(prototype: Any, function: CFunction, convert: CFunction | None = 
 def log_callback(log: LogHandler | None) -> Any:
     if log is None:
         return _native.LogFn(0)
-    handler, levels = log, (logging.INFO, logging.WARNING, logging.ERROR)
+    handler = log
+    levels = {_native.LOG_INFO: logging.INFO, _native.LOG_WARNING: logging.WARNING, _native.LOG_ERROR: logging.ERROR}
     return c_callback(_native.LogFn, lambda level, text: handler(levels[level], decode(text)))
 
 

@@ -255,7 +255,6 @@ class Inbox(Subscription):
     Messages are taken in batches, since a C call costs microseconds.
     """
 
-    _ABORTED, _REJECTED = 2, 3  # for ginnel_inbox_settle()
     _count_missed = lib.ginnel_inbox_missed
     _allocation: int | None = None  # outlives cancel(), since the current batch is settled later
 
@@ -309,9 +308,9 @@ class Inbox(Subscription):
         """Confirms what has been read from `messages`, and puts the rest back."""
         count, self._count = self._count, 0
         if count:
-            outcome = self._ABORTED if self.aborted else self.failed
+            outcome = _native.INBOX_ABORTED if self.aborted else self.failed
             if hasattr(self._single, "_is_rejected"):
-                outcome = self._REJECTED
+                outcome = _native.INBOX_REJECTED
             lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), outcome)
 
     def fail(self) -> None:

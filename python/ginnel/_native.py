@@ -1,4 +1,4 @@
-"""ctypes declarations that mirror ginnel_c.h, kv_c.h and memberlist_c.h."""
+"""ctypes declarations that mirror ginnel_c.h, kv_c.h and memberlist_c.h, as tools/python-abi checks."""
 import ctypes as c
 import ctypes.util
 import os
@@ -435,7 +435,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_outbox_pending": (S, [P]),
     "ginnel_outbox_close": (P, [P]),
     "ginnel_outbox_free": (None, [P]),
-    "ginnel_expired_free": (None, [P, c.c_int]),
+    "ginnel_expired_free": (None, [c.POINTER(Expired), c.c_int]),
     "ginnel_memberlist_create": (P, [c.POINTER(MemberlistOptions), E]),
     "ginnel_memberlist_free": (None, [P]),
     "ginnel_memberlist_join": (P, [P, c.POINTER(T), c.POINTER(TimeoutOptions)]),
@@ -464,6 +464,10 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
 }
 ABI_VERSION = 4
 SOCKET_PATH_SIZE = 108
+LOOP_MANAGED, LOOP_EXTERNAL = 0, 1
+LOG_INFO, LOG_WARNING, LOG_ERROR = 0, 1, 2
+INBOX_ABORTED, INBOX_REJECTED = 2, 3
+NOT_SENT = 0
 
 
 def _find_library() -> str:

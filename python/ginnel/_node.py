@@ -128,8 +128,8 @@ class Node(NodeHandle):
         `dir` is the daemon's state directory, with the same default as the CLI. Fails with
         `Code.NOT_RUNNING` if it has not started within `timeout` (None: no limit).
         """
-        options = new_struct(_native.AttachOptions, dir=c_string(dir), loop=external, timeout_ms=milliseconds(timeout),
-                             linger_ms=max(1, milliseconds(linger)))
+        options = new_struct(_native.AttachOptions, dir=c_string(dir), loop=_loop(external),
+                             timeout_ms=milliseconds(timeout), linger_ms=max(1, milliseconds(linger)))
         return cls._adopt(lib.ginnel_attach(options), external, linger)
 
     @classmethod
@@ -139,7 +139,7 @@ class Node(NodeHandle):
         callback = log_callback(log)
         options = _native.Options(
             size=c.sizeof(_native.Options), name=c_string(name), dir=c_string(dir), listen=c_string(listen),
-            loop=external, control_socket=control_socket, log=callback, receive_buffer_bytes=receive_buffer_bytes,
+            loop=_loop(external), control_socket=control_socket, log=callback, receive_buffer_bytes=receive_buffer_bytes,
             linger_ms=max(1, milliseconds(linger)), **fields)
         return cls._adopt(function(options), external, linger, callback)
 
@@ -543,6 +543,10 @@ def token_from_env() -> str:
 def version() -> str:
     """Returns the version of the loaded library, such as `"0.1.0"`."""
     return lib.ginnel_version().decode()
+
+
+def _loop(external: bool) -> int:
+    return _native.LOOP_EXTERNAL if external else _native.LOOP_MANAGED
 
 
 def _warn_undelivered(count: int) -> None:

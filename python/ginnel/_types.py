@@ -217,8 +217,8 @@ def to_member(view: Any) -> Member:
 
 def to_undelivered(view: Any) -> Undelivered:
     message = view[0]
-    return Undelivered(message.outcome == 1, decode(message.peer), decode(message.channel), copy_data(message),
-                       GinnelError._from_c(message.error[0]), from_header_array(message.headers))
+    return Undelivered(message.outcome != _native.NOT_SENT, decode(message.peer), decode(message.channel),
+                       copy_data(message), GinnelError._from_c(message.error[0]), from_header_array(message.headers))
 
 
 def to_ack_result(result: Any) -> AckResult:
