@@ -9,6 +9,7 @@ endfunction()
 
 ginnel_pytest(lint_rules lint/test_lint.py LABEL lint)
 ginnel_pytest(lint_abi lint/test_abi.py LABEL lint)
+ginnel_pytest(lint_python_abi lint/test_python_abi.py LABEL lint)
 add_subdirectory(packaging)
 
 if(GINNEL_BUILD_DAEMON AND NOT CMAKE_CROSSCOMPILING)

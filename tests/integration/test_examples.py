@@ -3,7 +3,6 @@ import filecmp
 import json
 import os
 import queue
-import re
 import sys
 import threading
 import time
@@ -315,16 +314,6 @@ def test_attach_as_another_user(examples):
         assert os.waitpid(child, 0)[1] == 0, "expected E_PERMISSION"
     finally:
         daemon.stop()
-
-
-def test_python_binds_exactly_the_c_api(examples):
-    import ginnel._native as native
-    from ginnel import Code
-    text = "".join(path.read_text() for path in SOURCE_DIR.glob("include/ginnel/*_c.h"))
-    text = re.sub(r"/\*.*?\*/", "", text, flags=re.DOTALL)
-    assert {name: int(number) for name, number in re.findall(r"GINNEL_E_(\w+) = (\d+)", text)} == Code.__members__
-    declared = set(re.findall(r"GINNEL_EXPORT [^;(]*?(ginnel_\w+)\(", text))
-    assert declared == set(native.SIGNATURES), declared ^ set(native.SIGNATURES)
 
 
 def test_python_api(examples):
