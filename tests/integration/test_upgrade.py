@@ -321,7 +321,7 @@ def test_headers_and_jobs_reach_the_previous_release(api, old, workdir, exit_sta
     hub = start_hub(str(old.dir / "ginnel"), workdir)
     exit_stack.callback(hub.shut_down)
     script = ("import ginnel, sys\n"
-              "with ginnel.Node.open(dir=sys.argv[1]) as node:\n"
+              "with ginnel.Node.attach(sys.argv[1]) as node:\n"
               "    node.on_message('jobs', lambda job: print(job.text, job.headers['traceparent'], flush=True))\n"
               "    node.on_request('work', lambda request: request.reply('done', headers=request.headers))\n"
               "    print('ready', flush=True)\n"

@@ -87,8 +87,8 @@ TEST(BodyVectors, Hubs) {
 TEST(BodyVectors, Paths) {
   using namespace tcp_fallback;
   expect_vector("PONG", parse<Pong>, {{1, 2, 3, {}}});
-  expect_vector("CHECK", parse<Check>, {1, Mode::kTcpPreferred, 3, 4, 5});
-  expect_vector("CHECK_ACK", parse<CheckAck>, {2, true, {kExampleHost, 7700}, 3});
+  expect_vector("CHECK", parse<Check>, {1, Mode::kTcpPreferred, 5, {3, 0, 0, 0, 4, 0}});
+  expect_vector("CHECK_ACK", parse<CheckAck>, {2, {kExampleHost, 7700}, 3, 1});
   expect_vector("DIAL_ME", parse<DialMe>, {{{kExampleHost, 443}}});
 }
 
