@@ -81,7 +81,7 @@ type Error struct {
 	Code            Code
 	Text            string   // what failed, and why
 	Hint            string   // the suggested fix, in words; may be empty
-	Remedy          string   // the stable name of that fix, such as "diagnose_peer"; may be empty
+	Remedy          string   // its stable name if a program can act on it, such as "diagnose_peer"
 	RemedyArguments []string // such as the peer's name
 	ApplicationCode uint32   // with ErrReplyFailed, the Code of the responder's Failure, or else 0
 }

@@ -81,7 +81,7 @@ GINNEL_EXPORT std::string_view code_name(Errc code);
 /// Returns the CLI exit code for this error (see docs/reference/errors.md).
 GINNEL_EXPORT int exit_code(Errc code);
 
-/// What the user can do about an error. The values are in ginnel/remedy.h; 0 means none.
+/// What a program can do about an error. The values are in ginnel/remedy.h; 0 means none.
 enum class Remedy : std::uint16_t;
 
 /// Returns the stable name of a remedy, such as "diagnose_peer". Returns "" for Remedy::kNone and
@@ -113,7 +113,7 @@ struct GINNEL_EXPORT Error {
   std::string hint;             ///< Suggested fix in words, which may change; may be empty.
   /// With kReplyFailed, the code that the responder passed to Request::fail(), or else 0.
   std::uint32_t application_code = 0;
-  Remedy remedy{};  ///< Identifies the suggested fix for programs; may be Remedy::kNone.
+  Remedy remedy{};  ///< The fix, if a program can act on it, or else Remedy::kNone.
   std::vector<std::string> remedy_arguments;  ///< At most 3; see the remedy for their meaning.
 
   /// Replaces the hint and the remedy with `advice`.

@@ -138,7 +138,7 @@ typedef struct ginnel_error {
   /** With GINNEL_E_REPLY_FAILED, the code that the responder passed to ginnel_fail, or else 0. */
   uint32_t application_code;
   uint32_t remedy_argument_count; /**< Number of entries in `remedy_arguments`. */
-  /** Identifies the suggested fix, such as "diagnose_peer"; may be empty. See ginnel/remedy.h. */
+  /** The fix if a program can act on it, such as "diagnose_peer", or "". See ginnel/remedy.h. */
   char remedy[48];
   char remedy_arguments[3][256]; /**< Such as the peer's name; each is truncated to fit. */
 } ginnel_error;

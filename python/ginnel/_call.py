@@ -94,7 +94,7 @@ class GinnelError(Exception):
     - `name`: the name of the code, such as `"E_TIMEOUT"`.
     - `text`: what failed, and why.
     - `hint`: a suggested fix in words, which may change; may be empty.
-    - `remedy`: the stable name of that fix, such as `"diagnose_peer"`; may be empty.
+    - `remedy`: the stable name of that fix if a program can act on it, such as `"diagnose_peer"`; otherwise empty.
     - `remedy_arguments`: the remedy's arguments, such as the peer's name.
     - `application_code`: with `Code.REPLY_FAILED`, the code of the responder's `ApplicationError`, or else 0.
     """

@@ -10,14 +10,14 @@ ginnel_module(broker NODE
 
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api NODE
-  SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc library_hints.cc
+  SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc
     local_metadata.cc lock.cc node.cc node_impl.cc
     message.cc metadata.cc stream.cc client/call_table.cc client/caller.cc client/client.cc
     client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
   DEPS ginnel_broker
-  TESTS api_test.cc library_hints_test.cc client/load_shedder_test.cc client/wakeup_test.cc)
+  TESTS api_test.cc broker/protocol_test.cc client/load_shedder_test.cc client/wakeup_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 if(WIN32)

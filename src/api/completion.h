@@ -3,7 +3,7 @@
 #include <ginnel/future.h>
 
 #include "api/executor.h"
-#include "api/library_hints.h"
+#include "base/problems.h"
 
 namespace ginnel::api {
 

@@ -1,16 +1,14 @@
 #include "api/executor.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
-#include "api/library_hints.h"
+#include "base/problem_ids.h"
 #include "base/timers.h"
 
 namespace ginnel::api {
 
 Error daemon_timeout_error() {
-  return {Errc::kTimeout, "timed out waiting for the daemon", Remedy::kShowStatus};
+  return {Errc::kTimeout, "timed out waiting for the daemon", hints::kShowStatus};
 }
 
 Instant Executor::deadline_after(Nanoseconds timeout) const {
@@ -18,7 +16,8 @@ Instant Executor::deadline_after(Nanoseconds timeout) const {
 }
 
 Error Executor::explain(Error error) const {
-  error.hint = wording_ ? wording_(error) : library_hint(error);
+  if (!wording_) return with_library_hint(std::move(error));
+  error.hint = wording_(error);
   return error;
 }
 

@@ -132,7 +132,7 @@ class Executor : public std::enable_shared_from_this<Executor> {
     if (warn_) warn_(text);
   }
 
-  // Returns `error` with its remedy put into words.
+  // Returns `error` with its hint put into words.
   Error explain(Error error) const;
   // Replaces the library's wording, for the `ginnel` command. Call it before start().
   void set_wording(std::string (*wording)(const Error&)) { wording_ = wording; }

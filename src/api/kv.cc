@@ -1,10 +1,9 @@
 #include <ginnel/kv.h>
 
-#include <ginnel/remedy.h>
-
 #include "api/backend.h"
 #include "api/client/kv_calls.h"
 #include "api/completion.h"
+#include "base/problem_ids.h"
 
 namespace ginnel {
 namespace {
@@ -43,8 +42,7 @@ Future<Result<std::uint64_t, Error>> start_write(api::Backend* backend, std::str
   return api::make_future<Revision>(
       api::executor_of(backend), interrupted, [&](auto done, const auto& token) {
         if (!backend) return done(Fail(api::moved_from_error()));
-        if (!id)
-          return done(Fail(Error{Errc::kUsage, "invalid request id", Remedy::kNewRequestId}));
+        if (!id) return done(Fail(Error{Errc::kUsage, "invalid request id", hints::kNewRequestId}));
         api::call_kv(
             backend->client().calls(),
             kv::Write{std::string(key), std::move(value), options.expected_revision, options.fence,

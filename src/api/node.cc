@@ -7,6 +7,7 @@
 #include "api/backend.h"
 #include "api/broker/endpoints.h"
 #include "api/completion.h"
+#include "base/problems.h"
 #include "node/node.h"
 
 namespace ginnel {
@@ -423,8 +424,8 @@ Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(std::string_view pe
   using Attempts = std::vector<Attempt>;
   const auto word_fixes = [](Attempts attempts) {
     for (Attempt& attempt : attempts) {
-      if (attempt.fix.empty())
-        attempt.fix = api::library_hint(attempt.remedy, attempt.remedy_arguments);
+      if (attempt.fix.empty()) attempt.fix = library_hint(attempt.remedy, attempt.remedy_arguments);
+      hide_internal_hint(attempt.remedy, attempt.remedy_arguments);
     }
     return attempts;
   };

@@ -1,11 +1,10 @@
 #include "base/hub_errors.h"
 
-#include <ginnel/remedy.h>
-
 #include <array>
 #include <cmath>
 #include <cstdio>
 
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 
 namespace ginnel {
@@ -24,17 +23,17 @@ constexpr std::array kHubErrors = {
         "the local clock is out of sync with the hub: certificates appear expired or not yet valid",
         "synchronize the incorrect clock (timedatectl set-ntp true)"},
     HubErrorInfo{Errc::kHandshake, "the hub is reachable but does not respond to handshakes", "",
-                 Remedy::kRetryOrRejoin},
+                 hints::kRetryOrRejoin},
     HubErrorInfo{Errc::kCertificate,
                  "the hub rejected this node's certificate as expired or superseded", "",
-                 Remedy::kReadmitOrRejoin},
+                 hints::kReadmitOrRejoin},
     HubErrorInfo{Errc::kRevoked, "the hub rejected this node because it has been revoked", "",
-                 Remedy::kEnrollAsNewNode},
+                 hints::kEnrollAsNewNode},
     HubErrorInfo{Errc::kDuplicateIdentity,
                  "another machine is already registered with the hub under this node's identity",
-                 "", Remedy::kReenrollClone},
+                 "", hints::kReenrollClone},
     HubErrorInfo{Errc::kDenied, "the hub does not have this node on its allowlist", "",
-                 Remedy::kAllowOnHub},
+                 hints::kAllowOnHub},
     HubErrorInfo{
         Errc::kNameClash,
         "the hub rejected this node because its name or overlay address is in use by another node",
@@ -88,18 +87,7 @@ Error make_no_witness_error() {
   return {Errc::kNoQuorum,
           "two hubs without a witness cannot fail over: the second cannot distinguish a failure of "
           "the first from a partition, so no Master is elected",
-          Remedy::kAddWitness};
-}
-
-void adapt_remedy_for_hub(Error& error) {
-  switch (error.remedy) {
-    case Remedy::kJoinWithNewIdentity:
-    case Remedy::kRetryOrRejoin:
-    case Remedy::kReadmitOrRejoin:
-    case Remedy::kEnrollAsNewNode:
-    case Remedy::kReenrollClone: return error.set_remedy(error.remedy, {"hub"});
-    default: return;
-  }
+          hints::kAddWitness};
 }
 
 Error make_clock_error(const ClockSkew& skew) {

@@ -26,9 +26,6 @@ Error make_hub_error(Errc code, std::string_view hub);
 // Returns the kNoQuorum error for a network with two hubs and no witness.
 Error make_no_witness_error();
 
-// A hub must join again as a hub. If that is the remedy, this adds the role to it.
-void adapt_remedy_for_hub(Error& error);
-
 struct ClockSkew {
   Wall local_time;
   Nanoseconds hub_ahead{};    // hub clock minus local clock

@@ -7,13 +7,13 @@
 #include <cstring>
 
 #include "base/printable.h"
+#include "base/problems.h"
 #include "cli/help/help.h"
 #include "cli/no_daemon.h"
 #include "cli/other_networks.h"
 #include "cli/parse.h"
 #include "cli/standard_streams.h"
 #include "io/system_error.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/http/error_document.h"
 
 namespace ginnel::cli {
@@ -31,7 +31,7 @@ std::string error_text(const Error& error, bool json) {
     out = ginnel::printable(error.text.substr(end + 1), Newlines::kPreserved) + "\n";
   out += "ginnel: " + ginnel::printable(error.text.substr(0, end)) + " [" +
          std::string(code_name(error.code)) + "]\n";
-  const std::string hint = doc::command_hint(error);
+  const std::string hint = command_hint(error);
   if (!hint.empty()) out += "  -> " + ginnel::printable(hint) + "\n";
   return out;
 }
@@ -67,7 +67,7 @@ Error with_command_context(Error error, const Parsed& parsed) {
                           error.text.starts_with(command + " ") ||
                           error.text.starts_with("cannot ");
   if (!has_prefix) error.text = command + ": " + error.text;
-  error.hint = doc::command_hint(error);
+  error.hint = command_hint(error);
   if (error.hint == "ginnel help" && command != "help")
     error.hint = "ginnel " + command + " --help";
   error.hint = hint_with_dir(parsed.arguments.dir, error);

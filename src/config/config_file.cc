@@ -1,7 +1,6 @@
 #include "config/config_file.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "config/etcd_keys.h"
 #include "crypto/base64.h"
 #include "io/file.h"
@@ -17,7 +16,7 @@ Result<std::string, Error> read_config_text(const std::filesystem::path& path) {
   if (error.code == Errc::kPermission) error.set_hint("run as the file's owner, or with sudo");
   std::error_code ignored;
   if (!std::filesystem::exists(path, ignored) && error.code == Errc::kFile)
-    error.set_remedy(Remedy::kCreateConfig);
+    error.set_remedy(hints::kCreateConfig);
   return Fail(error);
 }
 
@@ -93,7 +92,7 @@ bool is_in_dictionary(std::string_view secret) {
 
 Error weak_secret(const std::filesystem::path& path, std::string_view reason) {
   return {Errc::kSecretWeak, path.string() + ": the secret " + std::string(reason),
-          Remedy::kGenerateSecret};
+          hints::kGenerateSecret};
 }
 
 Result<void, Error> check_strength(const std::filesystem::path& path, std::string_view secret) {

@@ -1,8 +1,7 @@
 #include "config/policy_file.h"
 
-#include <ginnel/remedy.h>
-
 #include "base/join_text.h"
+#include "base/problem_ids.h"
 #include "config/policy_dns.h"
 #include "config/rules.h"
 
@@ -117,7 +116,7 @@ std::string dns_table_toml(const std::string& title, const auto& table) {
 Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path,
                                               const acl::MemberLookup& lookup) {
   const auto invalid = [](Errc code, const std::vector<std::string>& lines) {
-    return Fail(with_details({code, "the policy is invalid", Remedy::kCheckPolicySyntax}, lines));
+    return Fail(with_details({code, "the policy is invalid", hints::kCheckPolicySyntax}, lines));
   };
   const auto root = parse_toml(text);
   if (!root) return invalid(root.error().code, {format_problem(path, root.error())});
@@ -140,7 +139,7 @@ Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string
   if (const auto failures = acl::run_tests(policy, lookup); !failures.empty()) {
     return Fail(with_details(
         {Errc::kConfigValue, "the policy fails its tests with the nodes' actual tags and addresses",
-         Remedy::kListNodes},
+         hints::kListNodes},
         failures));
   }
   return policy;

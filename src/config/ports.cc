@@ -1,7 +1,6 @@
 #include "config/ports.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "config/values.h"
 
 namespace ginnel::config {
@@ -25,7 +24,7 @@ std::optional<std::string> port_forwarding_hint(const Config& config) {
 
 Error missing_public_address_error() {
   return {Errc::kConfigValue, "this hub has no public address, so nodes cannot find or join it",
-          Remedy::kSetPublicAddress};
+          hints::kSetPublicAddress};
 }
 
 bool is_missing_public_address(const Config& config) {
@@ -42,14 +41,14 @@ std::optional<Error> hub_setup_hint(const Config& config) {
 Error add_port_hint(Error error, const Config& config) {
   if (error.code != Errc::kPortBusy || !config.hub) return error;
   const bool uses_public_port = !config.node.listen && !config.hub->public_addresses.empty();
-  error.set_remedy(uses_public_port ? Remedy::kChangeHubPublicPort : Remedy::kChangeHubListenPort);
+  error.set_remedy(uses_public_port ? hints::kChangeHubPublicPort : hints::kChangeHubListenPort);
   return error;
 }
 
 Error add_probe_port_hint(Error error, const Config& config) {
   if (error.code != Errc::kPortBusy || !config.hub) return error;
   error.text += "; a hub needs a second port for NAT type detection";
-  error.set_remedy(Remedy::kChangeProbePort);
+  error.set_remedy(hints::kChangeProbePort);
   return error;
 }
 

@@ -1,10 +1,9 @@
 #include "config/ports.h"
 
-#include <ginnel/remedy.h>
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "base/problem_ids.h"
 #include "config/load.h"
 
 namespace ginnel::config {
@@ -36,7 +35,7 @@ TEST(Ports, NoForwardingHintIfPortsMatch) {
 }
 
 TEST(Ports, HintsAtMissingPublicAddress) {
-  EXPECT_EQ(hub_setup_hint(parse_config("[hub]\n")).value().remedy, Remedy::kSetPublicAddress);
+  EXPECT_EQ(hub_setup_hint(parse_config("[hub]\n")).value().remedy, hints::kSetPublicAddress);
   EXPECT_FALSE(hub_setup_hint(parse_config("[hub]\npublic = \"203.0.113.9:9000\"\n")));
   EXPECT_FALSE(hub_setup_hint(parse_config("")));
   EXPECT_FALSE(is_missing_public_address(parse_config("[network]\nsecret_file = \"s\"\n[hub]\n")));
@@ -45,10 +44,10 @@ TEST(Ports, HintsAtMissingPublicAddress) {
 TEST(Ports, BusyPortHintNamesRelevantKey) {
   const Error busy{Errc::kPortBusy, "port 7700 is in use", "config set node.listen PORT"};
   const Config implicit_port = parse_config("[hub]\npublic = \"203.0.113.9:7700\"\n");
-  EXPECT_EQ(add_port_hint(busy, implicit_port).remedy, Remedy::kChangeHubPublicPort);
+  EXPECT_EQ(add_port_hint(busy, implicit_port).remedy, hints::kChangeHubPublicPort);
   const Config explicit_port = parse_config("[node]\nlisten = 7700\n[hub]\n");
-  EXPECT_EQ(add_port_hint(busy, explicit_port).remedy, Remedy::kChangeHubListenPort);
-  EXPECT_EQ(add_probe_port_hint(busy, explicit_port).remedy, Remedy::kChangeProbePort);
+  EXPECT_EQ(add_port_hint(busy, explicit_port).remedy, hints::kChangeHubListenPort);
+  EXPECT_EQ(add_probe_port_hint(busy, explicit_port).remedy, hints::kChangeProbePort);
   EXPECT_EQ(add_port_hint(busy, parse_config("")).hint, busy.hint);
 }
 

@@ -1,6 +1,6 @@
 #include "config/problem.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::config {
 
@@ -16,7 +16,7 @@ std::string format_problem(std::string_view path, const Problem& problem) {
 Error as_error(std::string_view path, const std::vector<Problem>& problems) {
   const std::string count =
       problems.size() == 1 ? "1 problem" : std::to_string(problems.size()) + " problems";
-  return {problems.front().code, std::string(path) + ": " + count, Remedy::kCheckConfig};
+  return {problems.front().code, std::string(path) + ": " + count, hints::kCheckConfig};
 }
 
 }  // namespace ginnel::config

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/problems.h"
 #include "config/ports.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/node_web_ui.h"
@@ -17,7 +18,6 @@
 #include "io/linux/cores.h"
 #include "io/linux/local_socket.h"
 #include "io/linux/privileges.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/responses.h"
@@ -302,7 +302,7 @@ Result<void, Error> Daemon::activate_tun() {
   if (!routes_) return {};
   if (const auto failure = routes_->firewall_failure(); failure && config().tun.require_firewall) {
     return Fail(Error{failure->code, "cannot protect the overlay from the LAN: " + failure->text,
-                      doc::command_hint(*failure) +
+                      command_hint(*failure) +
                           "; to run unprotected: ginnel config set tun.require_firewall false"});
   }
   if (auto done = tun_->activate(); !done) return done;
@@ -437,7 +437,7 @@ void Daemon::handle(const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     warnings_.add(io::now(), *notice);
     node::Notice worded = *notice;
-    worded.text = doc::with_command_hint(notice->text, notice->remedy, notice->remedy_arguments);
+    worded.text = with_command_hint(notice->text, notice->remedy, notice->remedy_arguments);
     log(worded);
     if (const auto document = events_.from_notice(worded, event_time())) emit(*document);
   } else {

@@ -2,6 +2,7 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "gossip/tcp_datagrams.h"
 #include "gossip/udp_datagrams.h"
 #include "io/clock.h"
@@ -24,7 +25,7 @@ Error with_bind_hint(Error error) {
   if (error.code == Errc::kPortBusy) {
     error.set_remedy(Remedy::kChangeBindPort);
   }
-  if (error.code == Errc::kConfigValue) error.set_remedy(Remedy::kBindLocalAddress);
+  if (error.code == Errc::kConfigValue) error.set_remedy(hints::kBindLocalAddress);
   return error;
 }
 

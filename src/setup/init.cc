@@ -2,6 +2,7 @@
 #include <ginnel/remedy.h>
 
 #include "base/host_port.h"
+#include "base/problem_ids.h"
 #include "config/ports.h"
 #include "config/values.h"
 #include "crypto/base64.h"
@@ -71,7 +72,7 @@ Result<node::CreateNetworkOptions, Error> choose_settings(const InitOptions& opt
 
 Error invalid_settings_error() {
   return {Errc::kUsage, "init: the name or the address range is invalid",
-          Remedy::kCheckNetworkSettings};
+          hints::kCheckNetworkSettings};
 }
 
 // Requires a certificate in `keys`.
@@ -115,7 +116,7 @@ Result<NodeSummary, Error> init_with_remote_hub(const InitOptions& options,
   if (!settings) return Fail(settings.error());
   if (settings->name == options.hub_name)
     return Fail(Error{Errc::kUsage, "init: this node and the hub need different names",
-                      Remedy::kUseDistinctNames});
+                      hints::kUseDistinctNames});
   const auto hub = node::certify_with_hub(keys, *settings, options.hub_name, rng, io::wall());
   if (!hub) return Fail(invalid_settings_error());
 
@@ -156,7 +157,7 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
   const auto conflict = [](const std::string& key, const std::string& value) {
     return Fail(Error{Errc::kExists,
                       "init: this node already exists, with another " + key,
-                      Remedy::kChangeSetting,
+                      hints::kChangeSetting,
                       {key, value}});
   };
   if (existing.identity->enrollment.role == Role::kPeer &&
@@ -168,7 +169,7 @@ Result<void, Error> check_flags_match(const InitOptions& options, const NodeDire
     return Fail(Error{Errc::kExists,
                       "init: this node already belongs to the network " + enrollment.network_name +
                           " (" + enrollment.cidr.text() + ")",
-                      Remedy::kOmitNetworkSettings});
+                      hints::kOmitNetworkSettings});
   }
   const bool same_address =
       config.hub &&
@@ -197,7 +198,7 @@ Result<NodeSummary, Error> init_node(const InitOptions& options) {
   const bool hub = options.hub || existing->config.hub;
   if (!hub && !has_remote_hub && !existing->secret_network) {
     return Fail(
-        Error{Errc::kUsage, "init: only a hub can create a network", Remedy::kCreateAsHubOrJoin});
+        Error{Errc::kUsage, "init: only a hub can create a network", hints::kCreateAsHubOrJoin});
   }
   auto rng = kernel_rng();
   if (!rng) return Fail(rng.error());

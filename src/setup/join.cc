@@ -1,16 +1,14 @@
 // `ginnel join`: redeems a token for a certificate. Also implements forgetting a network.
 #include <algorithm>
 
-#include <ginnel/remedy.h>
-
 #include "base/hub_errors.h"
+#include "base/problem_ids.h"
 #include "config/config_file.h"
 #include "config/edit.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/host.h"
-#include "local_api/doc/command_hints.h"
 #include "runtime/engine/hub_sources.h"
 #include "runtime/engine/startup_state.h"
 #include "setup/join_attempt.h"
@@ -32,9 +30,9 @@ Error token_error(wire::TokenError error) {
               "run the same version of ginnel here and where the token is created"};
     case wire::TokenError::kChecksum:
       return {Errc::kTokenMalformed, "join: the token is truncated or mistyped",
-              Remedy::kRecreateToken};
+              hints::kRecreateToken};
   }
-  return {Errc::kTokenMalformed, "join: malformed token", Remedy::kRecreateToken};
+  return {Errc::kTokenMalformed, "join: malformed token", hints::kRecreateToken};
 }
 
 Result<wire::Token, Error> read_token(const JoinOptions& options) {
@@ -47,8 +45,8 @@ Result<wire::Token, Error> read_token(const JoinOptions& options) {
 Result<void, Error> check_role(const wire::Token& token, const JoinOptions& options) {
   if ((token.role == Role::kHub) == options.hub) return {};
   if (options.hub)
-    return Fail(Error{Errc::kTokenInvalid, "join: the token is for a peer", Remedy::kGetHubToken});
-  return Fail(Error{Errc::kTokenInvalid, "join: the token is for a hub", Remedy::kJoinAsHub});
+    return Fail(Error{Errc::kTokenInvalid, "join: the token is for a peer", hints::kGetHubToken});
+  return Fail(Error{Errc::kTokenInvalid, "join: the token is for a hub", hints::kJoinAsHub});
 }
 
 Result<void, Error> check_config(const NodeDirectory& existing, const JoinOptions& options) {
@@ -57,12 +55,12 @@ Result<void, Error> check_config(const NodeDirectory& existing, const JoinOption
     return Fail(Error{
         Errc::kSharedSecret,
         "join: " + file + " sets network.secret_file, and shared-secret networks do not use tokens",
-        Remedy::kJoinWithSecret});
+        hints::kJoinWithSecret});
   }
   const bool only_reconfigures = existing.identity && !options.new_identity && !options.token;
   if (existing.config.hub && !options.hub && !only_reconfigures) {
     return Fail(Error{Errc::kUsage, "join: " + file + " has a [hub] section",
-                      Remedy::kJoinAsHubOrRemoveSection});
+                      hints::kJoinAsHubOrRemoveSection});
   }
   return {};
 }
@@ -155,7 +153,7 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
                                   const JoinOptions& options) {
   if (token.is_ephemeral) {
     return Fail(Error{Errc::kUsage, "join: an ephemeral node exists only while it is running",
-                      Remedy::kJoinEphemeral});
+                      hints::kJoinEphemeral});
   }
   if (auto unused = store::check_no_ephemeral_daemon(options.paths); !unused)
     return Fail(unused.error());
@@ -191,7 +189,7 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
   const bool is_second_hub = options.hub && identity->enrollment.hubs.size() == 1;
   if (is_second_hub && options.on_progress)
     options.on_progress(make_no_witness_error().text + ": " +
-                        doc::command_hint(make_no_witness_error()));
+                        command_hint(make_no_witness_error()));
   return written;
 }
 
@@ -240,7 +238,7 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
     return Fail(
         Error{Errc::kWrongNetwork,
               "join: " + options.paths.state.string() + " holds the identity of another network",
-              Remedy::kLeaveOrChangeDirectory});
+              hints::kLeaveOrChangeDirectory});
   }
   if (options.running || (options.only_if_needed && !has_expired_certificate(identity.enrollment)))
     return keep_enrollment(existing, options, "");
@@ -307,7 +305,7 @@ Result<runtime::StartupState, Error> join_ephemeral(const JoinOptions& options,
   if (auto checked = check_role(*token, options); !checked) return Fail(checked.error());
   if (!token->is_ephemeral)
     return Fail(Error{Errc::kUsage, "join: the token is not for an ephemeral node",
-                      Remedy::kJoinPermanently});
+                      hints::kJoinPermanently});
   auto identity = new_identity(*token, std::nullopt);
   if (!identity) return Fail(identity.error());
   auto name = name_for(*token, options, existing->config);

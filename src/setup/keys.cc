@@ -7,6 +7,7 @@
 #include <cstring>
 #include <nlohmann/json.hpp>
 
+#include "base/problem_ids.h"
 #include "base/reader.h"
 #include "base/writer.h"
 #include "config/config_file.h"
@@ -37,7 +38,7 @@ constexpr std::array<std::string_view, 6> kExported = {"identity.key",       "se
 
 Error invalid_export_error(const std::string& reason) {
   return {Errc::kKeyUnreadable, "not a valid node backup or export: " + reason,
-          Remedy::kUseHubBackup};
+          hints::kUseHubBackup};
 }
 
 std::string fingerprint(const wire::KeyHash& hash) { return to_hex(bytes_of(hash)); }
@@ -120,7 +121,7 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
   if (!address.hub && open_etcd) storage = open_etcd(own.enrollment.network, address);
   if (!storage)
     return Fail(Error{Errc::kUnavailable, "the key-value store is in etcd, but hub.etcd is not set",
-                      Remedy::kCheckConfig});
+                      hints::kCheckConfig});
   auto rows = kv::Store(*storage, address.generation).dump_all();
   const bool is_missing = !rows && rows.error().status == kv::Status::kMissing;
   if (std::error_code ignored;
@@ -390,7 +391,7 @@ Result<void, Error> check_no_root_key(const store::StatePaths& paths) {
   if (std::error_code ignored; !std::filesystem::exists(path, ignored)) return {};
   return Fail(Error{Errc::kConflict,
                     "this would erase the network's root key, which cannot be replaced",
-                    Remedy::kMoveRootKey,
+                    hints::kMoveRootKey,
                     {path.string()}});
 }
 
@@ -418,7 +419,7 @@ Result<kv::Entries, Error> read_exported_store(std::string_view text) {
   if (!encoded)
     return Fail(Error{Errc::kUsage,
                       "the backup is of a node that did not serve the key-value store",
-                      Remedy::kUseStoreBackup});
+                      hints::kUseStoreBackup});
   return decode_store(*encoded);
 }
 
@@ -462,7 +463,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   const auto lock = io::LockFile::acquire(paths.state / "lock");
   if (!lock && lock.error().code == Errc::kAlreadyRunning) {
     return Fail(Error{Errc::kAlreadyRunning, paths.state.string() + " is in use by a running node",
-                      Remedy::kStopDaemon});
+                      hints::kStopDaemon});
   }
   if (!lock) return Fail(lock.error());
   auto document = decode_export(text);
@@ -473,7 +474,7 @@ Result<NodeSummary, Error> replace_node(const store::StatePaths& paths, std::str
   if (!force) {
     return Fail(Error{Errc::kExists,
                       paths.state.string() + " contains a different or unreadable node",
-                      Remedy::kReplaceOrChangeDirectory});
+                      hints::kReplaceOrChangeDirectory});
   }
   if (auto kept = kv::set_store_files_aside(paths.state); !kept) return Fail(kept.error());
   if (auto erased = store->erase("enrollment.json"); !erased) return Fail(erased.error());

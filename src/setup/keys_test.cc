@@ -1,13 +1,12 @@
 #include "setup/keys.h"
 
-#include <ginnel/remedy.h>
-
 #include <gtest/gtest.h>
 
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
 
+#include "base/problem_ids.h"
 #include "config/config_file.h"
 #include "crypto/dh.h"
 #include "io/testing/permissions.h"
@@ -100,7 +99,7 @@ TEST_F(Keys, RejectsWeakOrWorldReadableSecret) {
     EXPECT_EQ(created.error().code, Errc::kSecretWeak) << secret;
     EXPECT_EQ(exit_code(created.error().code), 7);
     EXPECT_EQ(created.error().text.find("hunter2"), std::string::npos);
-    EXPECT_EQ(created.error().remedy, Remedy::kGenerateSecret);
+    EXPECT_EQ(created.error().remedy, hints::kGenerateSecret);
   }
   make_node_dir("open", kSecret, 0644);
   EXPECT_EQ(init("open").error().code, Errc::kKeyFileMode);

@@ -1,8 +1,7 @@
 #include "setup/node_directory.h"
 
-#include <ginnel/remedy.h>
-
 #include "base/host_port.h"
+#include "base/problem_ids.h"
 #include "config/config_file.h"
 #include "config/edit.h"
 #include "config/load.h"
@@ -67,7 +66,7 @@ NodeSummary summarize_identity(const Identity& identity) {
 
 Error not_a_hub_error(const std::string& context) {
   return {Errc::kExists, context + ": this node is enrolled as a peer and cannot become a hub",
-          Remedy::kReenrollAsHub};
+          hints::kReenrollAsHub};
 }
 
 Result<Rng, Error> kernel_rng() {

@@ -6,6 +6,7 @@
 
 #include "base/drain.h"
 #include "base/hub_errors.h"
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "config/values.h"
 #include "io/clock.h"
@@ -46,7 +47,7 @@ Error rejection_error(const node::Rejection& rejection) {
     case RejectCode::kRevoked:
       return {Errc::kRevoked, "join: " + rejection.text, Remedy::kJoinWithNewIdentity};
     case RejectCode::kUnconfirmed:
-      return {Errc::kDenied, "join: " + rejection.text, Remedy::kAskToReadmit};
+      return {Errc::kDenied, "join: " + rejection.text, hints::kAskToReadmit};
     case RejectCode::kVersion:
       return {Errc::kVersion, "join: " + rejection.text,
               "upgrade the older side, then retry with the same token"};
@@ -55,9 +56,9 @@ Error rejection_error(const node::Rejection& rejection) {
       return {Errc::kWrongNetwork, "join: " + rejection.text, Remedy::kGetToken};
     case RejectCode::kCertificateExpired:
       return {Errc::kDenied, "join: the hub's certificate is expired or not yet valid",
-              Remedy::kDiagnoseHub};
+              hints::kDiagnoseHub};
     case RejectCode::kInternal:
-      return {Errc::kDenied, "join: " + rejection.text, Remedy::kRepairHubAndRetry};
+      return {Errc::kDenied, "join: " + rejection.text, hints::kRepairHubAndRetry};
     default: return {Errc::kDenied, "join: " + rejection.text, Remedy::kGetToken};
   }
 }

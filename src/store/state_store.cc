@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "base/problem_ids.h"
 #include "io/file.h"
 #include "io/system_error.h"
 
@@ -22,7 +23,7 @@ Error directory_error(const std::filesystem::path& directory, int error_number) 
   const bool denied = error_number == EACCES || error_number == EPERM || error_number == EROFS;
   return {denied ? Errc::kPermission : Errc::kFile,
           directory.string() + ": " + io::errno_text(error_number),
-          denied ? Remedy::kChangeUserOrDirectory : Remedy::kChangeDirectory};
+          denied ? hints::kChangeUserOrDirectory : Remedy::kChangeDirectory};
 }
 
 Result<void, Error> remove_file(const std::filesystem::path& path) {

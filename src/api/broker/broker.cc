@@ -1,8 +1,7 @@
 #include "api/broker/broker.h"
 
-#include <ginnel/remedy.h>
-
 #include "api/broker/endpoints.h"
+#include "base/problem_ids.h"
 #include "base/reader.h"
 #include "base/writer.h"
 #include "node/coordination/kv/kv_service.h"
@@ -25,7 +24,7 @@ Error node_full_error() {
 }
 
 std::optional<Error> offline_reason(const node::Node& core) {
-  Error reason{Errc::kHubUnreachable, "no hub has responded yet", Remedy::kListHubs};
+  Error reason{Errc::kHubUnreachable, "no hub has responded yet", hints::kListHubs};
   for (const node::HubStatus& hub : core.status().hubs()) {
     if (hub.state == PeerState::kOnline && has_access_rules(core)) return std::nullopt;
     if (hub.diagnosis && reason.code == Errc::kHubUnreachable) reason = *hub.diagnosis;
@@ -39,7 +38,7 @@ Result<CallData, Error> describe_path(node::Node& core, Instant now, const Statu
   if (request.kind == StatusRequest::Kind::kWhy)
     return CallData(core.status().path_attempts(now, *id));
   if (const auto info = core.status().peer_info(now, *id)) return CallData(info->path);
-  return Fail(Error{Errc::kUnknownPeer, "no peer is known as " + request.peer, Remedy::kListPeers});
+  return Fail(Error{Errc::kUnknownPeer, "no peer is known as " + request.peer, hints::kListPeers});
 }
 
 Result<CallData, Error> answer_status(node::Node& core, Instant now, const StatusRequest& request) {

@@ -1,9 +1,9 @@
 #include "api/broker/protocol.h"
 
-#include <ginnel/remedy.h>
-
 #include <bit>
 #include <tuple>
+
+#include "base/problem_ids.h"
 
 namespace ginnel::broker {
 namespace {
@@ -210,7 +210,7 @@ class Decoder {
       kind = static_cast<Kind>(below(static_cast<int>(std::get<Kind>(kLastEnumerators)) + 1));
     }
   }
-  // A later release may send a remedy that this one does not know. It then has no name or wording.
+  // A later release may send a hint that this one does not know. It then has no name or wording.
   void get(Remedy& value) { value = Remedy{r_.u16le()}; }
   void get(std::uint32_t& value) { value = r_.u32le(); }
   void get(std::uint64_t& value) { value = r_.u64le(); }
@@ -324,7 +324,7 @@ Result<Notification, FrameError> pop_notification(ConstBytes& input) {
 }
 
 Error malformed_result_error() {
-  return {Errc::kInternal, "malformed response from the daemon", Remedy::kCompareVersions};
+  return {Errc::kInternal, "malformed response from the daemon", hints::kCompareVersions};
 }
 
 }  // namespace ginnel::broker

@@ -1,15 +1,14 @@
 #include "api/client/call_table.h"
 
-#include <ginnel/remedy.h>
-
 #include "api/held_lock.h"
+#include "base/problem_ids.h"
 #include "proto/kv/messages.h"
 
 namespace ginnel::api {
 namespace {
 
 Error lease_expired_error() {
-  return {Errc::kNotMaster, "lock lost: its lease was not renewed in time", Remedy::kShowStatus};
+  return {Errc::kNotMaster, "lock lost: its lease was not renewed in time", hints::kShowStatus};
 }
 
 }  // namespace

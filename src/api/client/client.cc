@@ -1,9 +1,9 @@
 #include "api/client/client.h"
 
 #include <ginnel/node.h>
-#include <ginnel/remedy.h>
 
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 #include "node/core/reserved_channels.h"
 #include "node/node.h"
 
@@ -89,7 +89,7 @@ Result<void, Error> Client::send(SendQueue::Kind kind, std::string_view peer,
   if (is_any_target(peer)) {
     return Fail(executor_->explain({Errc::kUsage,
                                     "only a request or an acknowledged message can go to @any",
-                                    Remedy::kSendAcknowledged}));
+                                    hints::kSendAcknowledged}));
   }
   std::string headers;
   if (!options.headers.empty()) {

@@ -2,6 +2,7 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "local_api/http/client.h"
 
@@ -84,7 +85,7 @@ Result<void, Error> BrokerConnection::receive() {
   for (; frame; frame = broker::pop_notification(input)) client_.handle(*std::move(frame));
   socket_->keep_input(input);
   if (frame.error() == broker::FrameError::kIncomplete) return {};
-  return Fail(Error{Errc::kInternal, "malformed frame from the daemon", Remedy::kCompareVersions});
+  return Fail(Error{Errc::kInternal, "malformed frame from the daemon", hints::kCompareVersions});
 }
 
 Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
@@ -98,7 +99,7 @@ Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
   reader.feed(text);
   if (reader.next())
     return Fail(Error{Errc::kVersion, "the daemon did not upgrade the connection",
-                      Remedy::kCompareVersions});
+                      hints::kCompareVersions});
   if (reader.error()) return Fail(*reader.error());
   return {};
 }

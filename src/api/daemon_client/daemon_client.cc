@@ -2,7 +2,7 @@
 
 #include "api/daemon_client/admin_codec.h"
 #include "api/embedded/loop_executor.h"
-#include "local_api/doc/command_hints.h"
+#include "base/problems.h"
 #include "local_api/http/client.h"
 
 namespace ginnel::api {
@@ -30,7 +30,7 @@ DaemonClient::DaemonClient(const std::filesystem::path& socket,
                            Hints hints)
     : Backend(make_executor(*events, loop), linger), events_(std::move(events)) {
   events_->close_on_fork();
-  if (hints == Hints::kCommands) executor()->set_wording(doc::command_hint);
+  if (hints == Hints::kCommands) executor()->set_wording(command_hint);
   executor()->start();
   executor()->call([&] {
     connection_.emplace(*events_, socket, client());

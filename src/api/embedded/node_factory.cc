@@ -7,6 +7,7 @@
 #include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "api/node_impl.h"
+#include "base/problems.h"
 #include "config/policy_file.h"
 #include "config/values.h"
 #include "io/free_port.h"
@@ -247,7 +248,7 @@ Future<Result<Node, Error>> Node::create(const Options& options) {
 
 Result<void, Error> check_policy(std::string_view toml) {
   if (const auto policy = config::load_policy(toml); !policy)
-    return Fail(api::with_library_hint(policy.error()));
+    return Fail(with_library_hint(policy.error()));
   return {};
 }
 

@@ -2,8 +2,8 @@
 
 #include <cstdio>
 
-#include "api/library_hints.h"
 #include "base/printable.h"
+#include "base/problems.h"
 
 namespace ginnel::api {
 namespace {
@@ -48,7 +48,7 @@ void NodeLog::deliver(LogLevel level, const std::string& text) {
 
 void NodeLog::handle(const node::Node& core, Instant now, const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
-    const std::string hint = api::library_hint(notice->remedy, notice->remedy_arguments);
+    const std::string hint = library_hint(notice->remedy, notice->remedy_arguments);
     write(to_log_level(notice->level), notice->text + (hint.empty() ? "" : "; " + hint) +
                                            (notice->code.empty() ? "" : " [" + notice->code + "]"));
   } else if (const auto* changed = std::get_if<node::HubChanged>(&event)) {

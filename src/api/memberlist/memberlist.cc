@@ -4,6 +4,7 @@
 #include "api/memberlist/memberlist_impl.h"
 #include "api/memberlist/memberlist_options.h"
 #include "base/host_port.h"
+#include "base/problems.h"
 #include "gossip/drop_error.h"
 #include "io/resolve.h"
 
@@ -104,7 +105,7 @@ Memberlist::~Memberlist() { MemberlistImpl::destroy(std::move(impl_)); }
 
 Result<Memberlist, Error> Memberlist::create(MemberlistOptions options) {
   auto impl = MemberlistImpl::create(std::move(options));
-  if (!impl) return Fail(api::with_library_hint(impl.error()));
+  if (!impl) return Fail(with_library_hint(impl.error()));
   return Memberlist(*std::move(impl));
 }
 

@@ -1,8 +1,7 @@
 #include "api/sockets/dial.h"
 
-#include <ginnel/remedy.h>
-
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "proto/wire/port_stream.h"
 
@@ -30,7 +29,7 @@ Error refusal_error(wire::PortStatus status, const PeerPort& to) {
     case wire::PortStatus::kNotServed: return not_served_error(to);
     case wire::PortStatus::kNotAllowed:
       return {Errc::kRefused, "an allow list or a firewall does not allow this node",
-              Remedy::kAllowCaller};
+              hints::kAllowCaller};
     case wire::PortStatus::kUnreachable:
       return {Errc::kRefused, "the peer cannot reach the server behind the port",
               "check the log of the program that serves it"};

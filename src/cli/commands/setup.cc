@@ -4,6 +4,7 @@
 
 #include "base/hub_errors.h"
 #include "base/printable.h"
+#include "base/problems.h"
 #include "cli/admin_call.h"
 #include "cli/as_owner.h"
 #include "cli/background.h"
@@ -17,7 +18,6 @@
 #include "crypto/keys.h"
 #include "daemon/routing/kill_switch.h"
 #include "daemon/run_daemon.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/server/server.h"
 #include "setup/keys.h"
 
@@ -87,8 +87,7 @@ int print_summary(Context& context, const Arguments& arguments, const setup::Nod
   }
   if (summary.setup_hint)
     context.err << "ginnel: " << arguments.command << ": "
-                << doc::with_command_hint(summary.setup_hint->text, summary.setup_hint->remedy)
-                << "\n";
+                << with_command_hint(summary.setup_hint->text, summary.setup_hint->remedy) << "\n";
   return 0;
 }
 
@@ -395,8 +394,7 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
   warn_if_named_differently(context, arguments, joined->name);
   if (joined->setup_hint)
     context.err << "ginnel: up: "
-                << doc::with_command_hint(joined->setup_hint->text, joined->setup_hint->remedy)
-                << "\n";
+                << with_command_hint(joined->setup_hint->text, joined->setup_hint->remedy) << "\n";
   return joined->changed;
 }
 

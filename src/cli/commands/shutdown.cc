@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "base/problems.h"
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/diagnostics/leftovers.h"
@@ -15,7 +16,6 @@
 #include "daemon/tun/persistent_device.h"
 #include "io/clock.h"
 #include "io/file.h"
-#include "local_api/doc/command_hints.h"
 #include "setup/keys.h"
 #include "setup/setup.h"
 #include "store/enrollment.h"
@@ -116,7 +116,7 @@ Outcome lift_kill_switch(Context& context, const Arguments& arguments) {
   if (kill_switch.is_blocking())
     return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
   if (const auto foreign = kill_switch.find_foreign())
-    print_note(context, arguments, foreign->text + "; " + doc::command_hint(*foreign));
+    print_note(context, arguments, foreign->text + "; " + command_hint(*foreign));
   return 0;
 }
 
@@ -136,7 +136,7 @@ Outcome remove_device(Context& context, const Arguments& arguments, daemon::Devi
   if (removal == daemon::DeviceRemoval::kAlways) return Fail(done.error());
   if (!arguments.json)
     context.err << "the TUN device remains: " << done.error().text << "; "
-                << doc::command_hint(done.error()) << "\n";
+                << command_hint(done.error()) << "\n";
   return 0;
 }
 

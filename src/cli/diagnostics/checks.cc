@@ -1,16 +1,14 @@
 #include "cli/diagnostics/checks.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
 #include "base/hub_errors.h"
 #include "base/join_text.h"
+#include "base/problem_ids.h"
 #include "cli/diagnostics/tcp_survey.h"
 #include "config/ports.h"
 #include "config/values.h"
 #include "io/udp_socket.h"
-#include "local_api/doc/command_hints.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -61,8 +59,8 @@ Check check_config(const NodeFacts& node) {
   constexpr std::string_view kCode = "E_CONFIG_VALUE";
   if (!node.config_error) return ok(kCode, "ginnel.toml is valid");
   return {kCode, Severity::kError, first_line(node.config_error->text),
-          doc::command_hint(*node.config_error).empty() ? "ginnel config check"
-                                                        : doc::command_hint(*node.config_error)};
+          command_hint(*node.config_error).empty() ? "ginnel config check"
+                                                   : command_hint(*node.config_error)};
 }
 
 // Running doctor before joining a network is not an error.
@@ -71,9 +69,8 @@ Check check_identity(const NodeFacts& node, const Daemon& daemon) {
   if (daemon) return ok(kCode, "the daemon is running");
   if (node.identity_error) {
     return {kCode, Severity::kError, node.identity_error->text,
-            doc::command_hint(*node.identity_error).empty()
-                ? "run doctor as the user that runs the node"
-                : doc::command_hint(*node.identity_error)};
+            command_hint(*node.identity_error).empty() ? "run doctor as the user that runs the node"
+                                                       : command_hint(*node.identity_error)};
   }
   if (node.joined) return ok(kCode, "identity is readable; the daemon is not running");
   return ok(kCode, "not joined yet (ginnel join or ginnel init); checking the host only");
@@ -94,8 +91,7 @@ Check check_tun(const HostFacts& host, const NodeFacts& node, const Daemon& daem
   if (has_tun(daemon)) return ok(kCode, "TUN device is up");
   if (host.tun_error) {
     return {kCode, missing_tun_severity(node),
-            "cannot create a TUN device: " + host.tun_error->text,
-            doc::command_hint(*host.tun_error)};
+            "cannot create a TUN device: " + host.tun_error->text, command_hint(*host.tun_error)};
   }
   if (!daemon) return ok(kCode, "a TUN device can be created");
   return {kCode, missing_tun_severity(node),
@@ -176,7 +172,7 @@ Check check_reverse_path(const HostFacts& host) {
 Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   constexpr std::string_view kCode = "E_FORWARDING";
   if (const auto& foreign = node.foreign_kill_switch)
-    return {kCode, Severity::kWarning, foreign->text, doc::command_hint(*foreign)};
+    return {kCode, Severity::kWarning, foreign->text, command_hint(*foreign)};
   if (node.kill_switch_blocks) {
     return {kCode, Severity::kWarning,
             "the kill switch blocks internet access while the tunnel is down",
@@ -213,7 +209,7 @@ Check check_port(const NodeFacts& node, const Daemon& daemon,
   if (!bind_error) return ok(kCode, "the UDP port is free" + suffix);
   const bool can_fall_back = !config::listen_address(node.config);
   return {kCode, can_fall_back ? Severity::kWarning : Severity::kError, bind_error->text,
-          doc::command_hint(*bind_error)};
+          command_hint(*bind_error)};
 }
 
 Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
@@ -243,7 +239,7 @@ static bool is_unused_alternative(const SurveyedHub& hub, const Survey& survey) 
 Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
   if (survey.error)
-    return {kCode, Severity::kError, survey.error->text, doc::command_hint(*survey.error)};
+    return {kCode, Severity::kError, survey.error->text, command_hint(*survey.error)};
   if (node.hubs.empty()) {
     return ok(kCode, node.hub ? "no other hub is known" : "no hub is known yet");
   }
@@ -289,15 +285,15 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
             "allow outbound UDP to these addresses (see `nft list ruleset`)"};
   }
   Error error = make_hub_error(Errc::kHubUnreachable, join_text(unreachable, ", "));
-  if (reachable.empty()) error.set_remedy(Remedy::kCheckHubOrItsAddress);
-  return {kCode, severity, error.text, doc::command_hint(error)};
+  if (reachable.empty()) error.set_remedy(hints::kCheckHubOrItsAddress);
+  return {kCode, severity, error.text, command_hint(error)};
 }
 
 Check check_hub_names(const Survey& survey) {
   constexpr std::string_view kCode = "E_HUB_NAME";
   if (survey.unresolved.empty()) return ok(kCode, "all hub names resolve");
   const Error error = make_hub_error(Errc::kHubName, join_text(survey.unresolved, ", "));
-  return {kCode, Severity::kError, error.text, doc::command_hint(error)};
+  return {kCode, Severity::kError, error.text, command_hint(error)};
 }
 
 Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& daemon,
@@ -307,7 +303,7 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
   const auto& configured = node.config.hub->public_addresses;
   if (config::is_missing_public_address(node.config)) {
     const Error warning = config::missing_public_address_error();
-    return {kCode, Severity::kWarning, warning.text, doc::command_hint(warning)};
+    return {kCode, Severity::kWarning, warning.text, command_hint(warning)};
   }
   if (configured.empty())
     return ok(kCode, "hub.public is not set; peers use the address in their own configuration");
@@ -353,7 +349,7 @@ Check check_witness(const NodeFacts& node, const Daemon& daemon) {
   if (!daemon) return ok(kCode, "witness: not checked (the daemon is not running)");
   if (!daemon->lacks_witness) return ok(kCode, "no additional witness is needed");
   const Error warning = make_no_witness_error();
-  return {kCode, Severity::kWarning, warning.text, doc::command_hint(warning)};
+  return {kCode, Severity::kWarning, warning.text, command_hint(warning)};
 }
 
 Check check_clock(const Survey& survey) {
@@ -366,7 +362,7 @@ Check check_clock(const Survey& survey) {
   }
   const Error problem = make_clock_error({.local_time = survey.clock, .hub_ahead = *ahead});
   return {kCode, skew < kClockSkewMax ? Severity::kWarning : Severity::kError, problem.text,
-          doc::command_hint(problem)};
+          command_hint(problem)};
 }
 
 Check check_path_mtu(const Survey& survey) {

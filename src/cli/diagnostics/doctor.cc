@@ -2,6 +2,7 @@
 
 #include <fstream>
 
+#include "base/problems.h"
 #include "cli/diagnostics/host_facts.h"
 #include "cli/diagnostics/leftovers.h"
 #include "cli/diagnostics/tcp_survey.h"
@@ -12,7 +13,6 @@
 #include "io/as_invoker.h"
 #include "io/linux/disk.h"
 #include "io/udp_socket.h"
-#include "local_api/doc/command_hints.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -70,7 +70,7 @@ Check check_disk(const store::StatePaths& paths) {
   constexpr std::string_view kCode = "E_DISK";
   for (const auto& directory : {paths.state, paths.socket.parent_path()}) {
     if (auto problem = io::check_disk_writable(directory))
-      return {kCode, Severity::kError, std::move(problem->text), doc::command_hint(*problem)};
+      return {kCode, Severity::kError, std::move(problem->text), command_hint(*problem)};
   }
   return {kCode, Severity::kOk, "state and socket directories are writable", ""};
 }

@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "base/hub_errors.h"
+#include "base/problems.h"
 #include "cli/help/help.h"
-#include "local_api/doc/command_hints.h"
 #include "proto/path/reason.h"
 
 namespace ginnel::cli {
@@ -303,7 +303,7 @@ std::string reason_help(std::string_view code) {
     const auto reason = static_cast<path::Reason>(i);
     if (path::reason_code(reason) != code) continue;
     const std::string fix =
-        std::string(path::reason_hint(reason)) + doc::command_hint(path::reason_remedy(reason));
+        std::string(path::reason_hint(reason)) + command_hint(path::reason_remedy(reason));
     return wrapped(std::string(code) + " (path reason): " + sentence(path::reason_text(reason)) +
                        (fix.empty() ? "" : " " + sentence(fix)),
                    "") +
@@ -344,7 +344,7 @@ std::string error_help(std::string_view code) {
     if (code_name(cause.code) != code) continue;
     found = cause.code;
     text += (text.empty() ? "" : " ") + sentence(cause.message) + " " +
-            sentence(doc::command_hint(make_hub_error(cause.code, "")));
+            sentence(command_hint(make_hub_error(cause.code, "")));
   }
   if (!found) return "";
   return wrapped(std::string(code) + " (exit " + std::to_string(exit_code(*found)) + "): " + text,

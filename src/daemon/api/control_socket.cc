@@ -1,10 +1,9 @@
 #include "daemon/api/control_socket.h"
 
-#include <ginnel/remedy.h>
-
 #include <spdlog/spdlog.h>
 #include <unistd.h>
 
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/linux/disk.h"
@@ -86,7 +85,7 @@ Result<void, Error> ControlSocket::grant_group_access() const {
 void ControlSocket::handle_request(const local_api::Request& request,
                                    const local_api::Responder& responder, ApiRole role) {
   if (api_) return api_->handle_request(role, request, responder);
-  responder.fail({Errc::kFile, "the node has no control socket", Remedy::kRepairDisk});
+  responder.fail({Errc::kFile, "the node has no control socket", hints::kRepairDisk});
 }
 
 void ControlSocket::handle(const node::Event& event) {

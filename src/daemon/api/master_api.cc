@@ -1,9 +1,8 @@
 #include "daemon/api/master_api.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "daemon/api/on_disconnect.h"
 #include "io/clock.h"
 #include "local_api/http/error_document.h"
@@ -69,7 +68,7 @@ bool MasterApi::try_complete(const PendingChange& change, Instant now) const {
   const auto master = mastership.master(now);
   if (!master || !raft::is_applied(change.conf_change, master->members)) {
     change.responder.fail(
-        Error{Errc::kNoQuorum, "cannot change the voters: no quorum", Remedy::kStartHubsOrRecover});
+        Error{Errc::kNoQuorum, "cannot change the voters: no quorum", hints::kStartHubsOrRecover});
     return true;
   }
   const auto member = std::ranges::find(master->members, change.conf_change.id, &raft::Member::id);

@@ -1,6 +1,7 @@
 #include "daemon/api/policy_api.h"
 
 #include "base/peer_spec.h"
+#include "base/problems.h"
 #include "base/rfc3339.h"
 #include "config/policy_file.h"
 #include "config/rules.h"
@@ -8,7 +9,6 @@
 #include "daemon/dns/name_publisher.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/doc/json_util.h"
 
 namespace ginnel::daemon {
@@ -171,7 +171,7 @@ void PolicyApi::add_dns_state(doc::Policy& policy) const {
     policy.published_in = publisher->uses_hosts_file() ? kHostsPath : "systemd-resolved";
   add_dns_warnings(sources, publisher, policy.warnings);
   for (const auto& [problem, resolver] : overlay_dns_.split_problems())
-    policy.warnings.push_back(problem.text + "; " + doc::command_hint(problem));
+    policy.warnings.push_back(problem.text + "; " + command_hint(problem));
 }
 
 void PolicyApi::test(const doc::PolicyTestRequest& request, const local_api::Responder& responder) {

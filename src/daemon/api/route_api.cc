@@ -1,11 +1,11 @@
 #include "daemon/api/route_api.h"
 
 #include "base/join_text.h"
+#include "base/problems.h"
 #include "config/edit.h"
 #include "daemon/routing/accept_rules.h"
 #include "daemon/routing/kill_switch.h"
 #include "daemon/routing/network_planner.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
@@ -120,7 +120,7 @@ doc::RouteList RouteApi::listing() const {
   std::map<Prefix, Error> broken;
   if (const NetworkPlanner* planner = host_.routes()) {
     broken = planner->broken();
-    const auto warn = [&](const Error& e) { warnings.push_back({e.text, doc::command_hint(e)}); };
+    const auto warn = [&](const Error& e) { warnings.push_back({e.text, command_hint(e)}); };
     for (const Error& problem : planner->forwarding_problems()) warn(problem);
     for (const auto& [range, problem] : planner->blocked()) warn(problem);
     for (const auto& [range, problem] : broken) warn(problem);

@@ -1,13 +1,13 @@
 #include "daemon/api/wg_client_api.h"
 
 #include "base/printable.h"
+#include "base/problems.h"
 #include "config/route_keys.h"
 #include "config/values.h"
 #include "daemon/api/wg_choices.h"
 #include "daemon/tun/tun_link.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/doc/json_util.h"
 #include "local_api/http/error_document.h"
 #include "local_api/status/peers.h"
@@ -307,7 +307,7 @@ WgClientApi::Settings WgClientApi::read_reply(const node::RequestCompleted& comp
   if (reply.is_object()) {
     const std::string_view text = as_string_view(*completed.reply);
     if (const auto error = local_api::parse_error_document(text))
-      return Fail(Error{error->code, printable(error->text), printable(doc::command_hint(*error))});
+      return Fail(Error{error->code, printable(error->text), printable(command_hint(*error))});
     const auto settings = doc::decode<doc::WgExport>(text);
     if (settings && !settings->node.endpoint.empty()) return *settings;
   }

@@ -2,8 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "base/problems.h"
 #include "daemon/ports/port_forwarding.h"
-#include "local_api/doc/command_hints.h"
 
 namespace ginnel::daemon {
 
@@ -61,7 +61,7 @@ std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,
 
 void PortManager::report(const std::string& key, const Error& error) {
   problems_.push_back({error.code, key + ": " + error.text,
-                       doc::command_hint(error) + "; then run `ginnel config reload`"});
+                       command_hint(error) + "; then run `ginnel config reload`"});
   spdlog::error("{} [{}]", problems_.back().text, code_name(error.code));
 }
 

@@ -2,9 +2,9 @@
 
 #include "base/host_port.h"
 #include "base/internet.h"
+#include "base/problems.h"
 #include "daemon/routing/recovery_traffic.h"
 #include "io/clock.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/peers.h"
 
 namespace ginnel::daemon {
@@ -354,7 +354,7 @@ void NetworkPlanner::report_side_effects() {
     for (const Error& effect : effects) {
       reported_effects_.insert(effect.text);
       if (!before.contains(effect.text))
-        callbacks_.on_route_change(effect.text + "; " + doc::command_hint(effect));
+        callbacks_.on_route_change(effect.text + "; " + command_hint(effect));
     }
   }
 }

@@ -2,8 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "base/problems.h"
 #include "daemon/host_network/host_journal.h"
-#include "local_api/doc/command_hints.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -71,7 +71,7 @@ std::unique_ptr<io::Tun> PersistentDevice::reattach(std::size_t queues) const {
     const auto removed = release(DeviceRemoval::kIfUnused);
     if (removed) return nullptr;
     spdlog::warn("cannot add TUN queues: {}; {}", removed.error().text,
-                 doc::command_hint(removed.error()));
+                 command_hint(removed.error()));
   }
   auto tun = io::Tun::open({.name = link->name});
   return tun ? *std::move(tun) : nullptr;

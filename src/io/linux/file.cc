@@ -13,6 +13,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/problem_ids.h"
 #include "io/blocking.h"
 #include "io/linux/as_owner.h"
 #include "io/linux/open_untrusted.h"
@@ -126,7 +127,7 @@ Result<void, Error> make_directory(const std::filesystem::path& directory, mode_
   if (!error && ::chmod(directory.c_str(), mode) == 0) return {};
   const int error_number = error ? error.value() : errno;
   Error failure = file_error(error_number, "create directory", directory);
-  failure.set_remedy(failure.code == Errc::kPermission ? Remedy::kChangeUserOrDirectory
+  failure.set_remedy(failure.code == Errc::kPermission ? hints::kChangeUserOrDirectory
                                                        : Remedy::kChangeDirectory);
   return Fail(std::move(failure));
 }

@@ -10,6 +10,7 @@
 
 #include <cstdlib>
 
+#include "base/problem_ids.h"
 #include "io/testing/temporary_directory.h"
 
 namespace ginnel::io {
@@ -97,7 +98,7 @@ TEST_F(LinuxFiles, MakeDirectoryErrorIncludesPathAndHint) {
   ASSERT_FALSE(result);
   EXPECT_THAT(result.error().text, testing::HasSubstr((directory_ / "file" / "below").string()));
   EXPECT_THAT(result.error().remedy,
-              testing::AnyOf(Remedy::kChangeDirectory, Remedy::kChangeUserOrDirectory));
+              testing::AnyOf(Remedy::kChangeDirectory, hints::kChangeUserOrDirectory));
 }
 
 TEST_F(LinuxFiles, LockConflictReportsHolderPid) {

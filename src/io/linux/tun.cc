@@ -1,7 +1,5 @@
 #include "io/linux/tun.h"
 
-#include <ginnel/remedy.h>
-
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
@@ -16,6 +14,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "base/problem_ids.h"
 #include "io/as_invoker.h"
 #include "io/system_error.h"
 
@@ -40,7 +39,7 @@ Error open_error(int error_number) {
   Error error = system_error(error_number, Errc::kNoTun, std::string("open ") + kDevice);
   const bool missing = error_number == ENOENT || error_number == ENODEV || error_number == ENXIO;
   if (missing) {
-    error.set_remedy(Remedy::kProvideTunDevice);
+    error.set_remedy(hints::kProvideTunDevice);
   }
   if (error.code == Errc::kPermission) error.hint = "run as root, or make the device readable";
   return error;

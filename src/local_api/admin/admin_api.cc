@@ -1,7 +1,6 @@
 #include "local_api/admin/admin_api.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
@@ -84,7 +83,7 @@ void AdminApi::publish(const json& body, const Done& done) {
       return std::string();
     return Fail(Error{Errc::kHubUnreachable,
                       "the change is saved here, but no hub has sent the network's history yet",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
   };
   start({{await_key, make_step(publish_root_records, engine_, body), await_history},
          done,
@@ -188,7 +187,7 @@ std::optional<Response> AdminApi::advance(Job& job) {
   return Response(Fail(Error{
       Errc::kHubUnreachable,
       "no hub has confirmed the change; it is saved here and will be sent when a hub is reachable",
-      Remedy::kWaitForHub}));
+      hints::kWaitForHub}));
 }
 
 Response AdminApi::run_step(const Job& job) {

@@ -1,10 +1,9 @@
 // The calls that sign with the admin key.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/http/error_document.h"
 #include "proto/kv/messages.h"
 
@@ -51,15 +50,15 @@ std::vector<std::string> admin_keys_of(const node::Node& node, const Id& holder)
 // What the new node will not get, or will take away.
 std::vector<std::string> token_warnings(node::Node& node, const doc::InviteRequest& request) {
   if (!request.name.empty() && !request.ephemeral && node.holder_of(request.name))
-    return {doc::with_command_hint("the name " + request.name + " is in use",
-                                   Remedy::kInviteReplacement)};
+    return {
+        with_command_hint("the name " + request.name + " is in use", hints::kInviteReplacement)};
   if (request.replace.empty()) return {};
   const Id replaced = node.admin().resolve(io::now(), request.replace).value_or(Id());
   std::vector<std::string> out;
   for (const auto& [name, client] : node.clients().all()) {
     if (client.gateway == replaced)
       out.push_back("after the replacement, the WireGuard client " + name + " needs " +
-                    doc::command_hint(Remedy::kMoveWgClient, {name}));
+                    command_hint(hints::kMoveWgClient, {name}));
   }
   for (const std::string& name : admin_keys_of(node, replaced))
     out.push_back("the new node does not get the admin key " + name +
@@ -145,7 +144,7 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
   }
   return Fail(Error{Errc::kWouldBlock,
                     "cannot retire " + hub + ": no hub has taken over its vote",
-                    Remedy::kHandOverVote,
+                    hints::kHandOverVote,
                     {hub}});
 }
 
@@ -174,7 +173,7 @@ Result<doc::Revoked, Error> retire_hub(node::Node& node, const doc::RetireReques
       return Fail(
           Error{Errc::kUsage,
                 "retiring " + request.peer + " would admit these unconfirmed nodes: " + stranded,
-                Remedy::kRevokeStrangersAndConfirm});
+                hints::kRevokeStrangersAndConfirm});
   }
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, request.peer); !done) return Fail(done.error());
@@ -208,7 +207,7 @@ Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& 
   const std::optional<Address> address = Address::parse(request.address);
   if (!address && !request.address.empty())
     return Fail(Error{Errc::kUsage, "cannot invite: " + request.address + " is not an IP address",
-                      Remedy::kCheckInviteOptions});
+                      hints::kCheckInviteOptions});
   const node::InviteOptions options{
       .role = request.hub ? Role::kHub : Role::kPeer,
       .ttl = std::chrono::duration_cast<std::chrono::seconds>(request.ttl),
@@ -273,7 +272,7 @@ Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardReq
   }
   return doc::Offboarded{
       .owner = owner,
-      .incomplete = done ? "" : done.error().text + "; " + doc::command_hint(done.error()),
+      .incomplete = done ? "" : done.error().text + "; " + command_hint(done.error()),
       .nodes = lost_members(members, registry),
       .wg_clients = to_list(lost_clients),
       .tokens = to_list(tokens),
@@ -336,7 +335,7 @@ Result<doc::StorePlan, Error> plan_store_move(node::Node& node,
   if (!node.replication().is_up_to_date() && !request.force)
     return Fail(Error{Errc::kHubUnreachable,
                       "no other node has confirmed where the key-value store is",
-                      Remedy::kWaitOrForce});
+                      hints::kWaitOrForce});
   return doc::StorePlan{.plan = kv::plan_text(*plan),
                         .from = name_of(node, plan->current),
                         .to = name_of(node, *plan->successor)};

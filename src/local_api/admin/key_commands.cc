@@ -3,8 +3,8 @@
 //
 // A new admin key is first written to a file of its own. It replaces admin.key once its appointment
 // is stored, so a crash leaves the node with whichever key its records say that it has.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "crypto/base64.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
@@ -46,7 +46,7 @@ Result<NewKey, Error> prepare_new_key(runtime::Engine& engine, const std::string
   if (engine.disk_error()) return Fail(*engine.disk_error());
   if (read_appointed_key(engine))
     return Fail(Error{Errc::kWouldBlock, "the previous admin key is still being installed",
-                      Remedy::kDiagnoseHost});
+                      hints::kDiagnoseHost});
   auto rng = setup::kernel_rng();
   if (!rng) return Fail(rng.error());
   // Shared, because a job must be copyable.
@@ -126,7 +126,7 @@ Result<RootChange, Error> read_change(const node::Node& node, const std::string&
     const records::Record& imported = *change->list.back();
     if (current && current->hash != imported.hash && current->version >= imported.version)
       return Fail(Error{Errc::kConflict, "a later removal of this key has replaced this one",
-                        Remedy::kShowAuditLog});
+                        hints::kShowAuditLog});
   }
   return *std::move(change);
 }
@@ -148,8 +148,7 @@ Result<void, Error> check_key_name(node::Node& node, const std::string& name) {
   if (!wire::is_valid_name(name)) return Fail(node::invalid_record_error());
   const auto other = node.admin_keys().resolve(name);
   if (!other || !node.authority().is_admin(*other)) return {};
-  return Fail(
-      Error{Errc::kNameTaken, "another admin key is named " + name, Remedy::kChooseKeyName});
+  return Fail(Error{Errc::kNameTaken, "another admin key is named " + name, hints::kChooseKeyName});
 }
 
 // Days may have passed since the request, so its conditions are checked again.
@@ -160,7 +159,7 @@ Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange&
     return Fail(Error{Errc::kConflict, "the new key belongs to " + name_of(node, appointed.holder),
                       "import it on the node that made the request"});
   if (node.authority().admins().contains(appointed.admin))
-    return Fail(Error{Errc::kExists, "this key was already added", Remedy::kListAdminKeys});
+    return Fail(Error{Errc::kExists, "this key was already added", hints::kListAdminKeys});
   const auto next =
       SigningKeyFile::read(engine.startup_state().store.directory() / kNextAdminKeyFile);
   if (!next || next->public_key() != appointed.admin)
@@ -175,7 +174,7 @@ Result<void, Error> check_appointment(runtime::Engine& engine, const RootChange&
   // If the old key was reported stolen meanwhile, a rotation would restore its records.
   if (!node.authority().is_admin(change.removal->admin))
     return Fail(Error{Errc::kConflict, "cannot rotate: the old key was removed meanwhile",
-                      Remedy::kRequestAdminKey});
+                      hints::kRequestAdminKey});
   return {};
 }
 
@@ -226,8 +225,8 @@ Result<NewKey, Error> add_key(runtime::Engine& engine,
   const auto& [request, credentials] = call;
   node::Node& node = engine.node();
   if (active_admin_key(engine))
-    return Fail(Error{Errc::kExists, "this node already has an admin key",
-                      Remedy::kRotateOrRemoveAdminKey});
+    return Fail(
+        Error{Errc::kExists, "this node already has an admin key", hints::kRotateOrRemoveAdminKey});
   std::string name = request.name;
   if (name.empty()) name = node.self().name;
   if (auto unused = check_key_name(node, name); !unused) return Fail(unused.error());
@@ -239,13 +238,13 @@ Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials
   const auto old = active_admin_key(engine);
   if (!old)
     return Fail(
-        Error{Errc::kDenied, "cannot rotate: this node has no admin key", Remedy::kAddAdminKey});
+        Error{Errc::kDenied, "cannot rotate: this node has no admin key", hints::kAddAdminKey});
   const std::string fingerprint = node::AdminKeys::fingerprint(old->public_key());
   const std::string name = admin_key_row(node, old->public_key()).name;
   if (!node.replication().is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot rotate: no other node has confirmed that this one has all records",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
 
   node::RemovalOptions options;
   const auto head =
@@ -258,7 +257,7 @@ Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials
     return Fail(Error{Errc::kDenied,
                       "cannot rotate: the key has signed records outside this machine's chain, so "
                       "it was copied or this node was restored from a backup",
-                      Remedy::kRemoveCopiedAdminKey,
+                      hints::kRemoveCopiedAdminKey,
                       {name}});
 
   const std::string passphrase = old->is_encrypted() ? credentials.passphrase : "";
@@ -282,7 +281,7 @@ Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
     return Fail(
         Error{Errc::kUsage,
               "cannot remove the key: without the records that would be void, no hub would be left",
-              Remedy::kKeepHubInvitations});
+              hints::kKeepHubInvitations});
   doc::KeyRemoval out{
       .kept = plan->kept.size(),
       .lose_access = lost_members(node.registry().members(), {after, node.self().identity_key}),
@@ -308,7 +307,7 @@ Result<doc::RootMessage, Error> sign_request(const records::SigningKey& root,
   const auto request = parse_root_request(decode_base64(message.request));
   if (!request)
     return Fail(
-        Error{Errc::kVersion, "malformed request from the daemon", Remedy::kCompareVersions});
+        Error{Errc::kVersion, "malformed request from the daemon", hints::kCompareVersions});
   const auto list = node::sign_as_root(root, *request, intent, io::wall());
   if (!list) return Fail(list.error());
   return doc::RootMessage{.records = crypto::to_base64(records::encode_records(*list))};

@@ -1,6 +1,6 @@
 // The calls that show and raise the network level.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/level_status.h"
@@ -15,7 +15,7 @@ Result<doc::NetworkLevel, Error> show_level(node::Node& node) {
   if (!node.has_history()) return out;
   if (!node.sightings().refresh(io::now()))
     return Fail(
-        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", Remedy::kListHubs});
+        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", hints::kListHubs});
   std::vector<doc::UnreadyNode> unready;
   for (const records::Member& member : members_with_access(node)) {
     const LevelReadiness readiness = readiness_of(node, member.id);
@@ -47,7 +47,7 @@ Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
     return Fail(
         Error{Errc::kConflict,
               "cannot raise the network level: some nodes are too old or have not been seen",
-              Remedy::kUpgradeOrForce});
+              hints::kUpgradeOrForce});
   if (auto done = node.admin().raise_level(io::now()); !done) return Fail(done.error());
   out->level = node.authority().level();
   return out;

@@ -1,6 +1,6 @@
 // The lists of nodes, invitations and admin keys.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
@@ -68,7 +68,7 @@ Result<void, Error> check_history(const node::Node& node, const std::string& wha
   if (node.is_hub() || node.has_history()) return {};
   return Fail(Error{Errc::kDenied,
                     "cannot list " + what + ": this node is not a hub and has no admin key",
-                    Remedy::kUseHubOrAdminNode});
+                    hints::kUseHubOrAdminNode});
 }
 
 doc::Tenure tenure_document(const records::Tenure& tenure) {
@@ -144,7 +144,7 @@ Result<std::vector<doc::NodeRow>, Error> list_nodes(node::Node& node) {
   if (auto allowed = check_history(node, "all nodes"); !allowed) return Fail(allowed.error());
   if (!node.sightings().refresh(io::now()))
     return Fail(
-        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", Remedy::kListHubs});
+        Error{Errc::kWouldBlock, "the hubs have not reported on all nodes", hints::kListHubs});
   std::map<Id, doc::NodeRow> by_id;
   for (const records::Member& member : node.registry().members()) {
     if (member.verdict == Verdict::kReplaced) continue;

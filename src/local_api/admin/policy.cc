@@ -1,11 +1,10 @@
 // The calls that show, compare and change the policy.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "config/policy_file.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/http/error_document.h"
 #include "node/reachability.h"
 
@@ -84,16 +83,15 @@ void warn_of_unbound_names(const node::Node& node, const acl::NetworkPolicy& pol
   for (const records::Naming& approval : planned) handled.insert(approval.id);
   for (const acl::Principal& member : known_principals(node)) {
     if (!member.holds_name && names.contains(member.name) && handled.insert(member.id).second)
-      warnings.push_back(doc::with_command_hint(acl::unapproved_name_text(member),
-                                                Remedy::kApproveName,
-                                                {member.id.text(), member.name}));
+      warnings.push_back(with_command_hint(acl::unapproved_name_text(member), hints::kApproveName,
+                                           {member.id.text(), member.name}));
   }
   for (const Id& id : node.pins().ephemeral()) {
     const auto& pin = *node.pins().find(id);
     if (pin.provenance.is_name_bound || !names.contains(pin.name)) continue;
     warnings.push_back(
-        doc::with_command_hint(pin.name + " is ephemeral and will lose its name when it restarts",
-                               Remedy::kBindEphemeralName, {pin.name}));
+        with_command_hint(pin.name + " is ephemeral and will lose its name when it restarts",
+                          hints::kBindEphemeralName, {pin.name}));
   }
 }
 
@@ -128,7 +126,7 @@ Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node,
   for (const std::string& name : node.access().network().policy().names()) strict.erase(name);
   const auto tested = load_tested_policy(node, request, strict);
   if (tested) return policy;
-  return Fail(Error{tested.error().code, tested.error().text, Remedy::kApproveNameOrRevoke});
+  return Fail(Error{tested.error().code, tested.error().text, hints::kApproveNameOrRevoke});
 }
 
 // A negative value must not be rounded to 0, which disables the rollback.

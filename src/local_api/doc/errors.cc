@@ -1,7 +1,6 @@
 #include "local_api/doc/errors.h"
 
-#include "base/remedies.h"
-#include "local_api/doc/command_hints.h"
+#include "base/problems.h"
 
 namespace ginnel::doc {
 
@@ -18,13 +17,13 @@ void describe(Coder& coder, Error& error) {
   coder.field("code", name);
   coder.field("text", error.text);
   std::string hint = command_hint(error);
-  std::string remedy(remedy_name(error.remedy));
+  std::string remedy(hint_name(error.remedy));
   coder.field("hint", hint);
   coder.field("remedy", omit_empty(remedy));
   coder.field("remedy_arguments", omit_empty(error.remedy_arguments));
   if (!coder.is_decoding()) return;
   error.hint = std::move(hint);
-  error.remedy = remedy_from_name(remedy);
+  error.remedy = hint_from_name(remedy);
   const auto code = errc_from_name(name);
   error.code = code.value_or(Errc::kInternal);
   if (!code) error.text += " (" + name + ")";

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "local_api/doc/command_hints.h"
+#include "base/problems.h"
 
 namespace ginnel::doc {
 namespace {

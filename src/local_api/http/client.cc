@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/problem_ids.h"
 #include "io/system_error.h"
 
 namespace ginnel::local_api {
@@ -26,7 +27,7 @@ Error connect_error(const std::filesystem::path& path, int error_number) {
   if (!std::filesystem::exists(path, ignored)) {
     return {Errc::kPermission,
             path.string() + ": cannot access the directory to check whether a node is running",
-            Remedy::kRunAsOwner};
+            hints::kRunAsOwner};
   }
   return {Errc::kPermission, path.string() + ": permission denied",
           "use sudo, or join the group named in control.read_group, app_group or admin_group"};
@@ -85,7 +86,7 @@ Result<io::Fd, Error> Client::upgrade(const HttpRequest& request) {
   reader_.feed(text);
   if (const auto body = next(); !body) return Fail(body.error());
   return Fail(
-      Error{Errc::kVersion, "the daemon did not upgrade the connection", Remedy::kCompareVersions});
+      Error{Errc::kVersion, "the daemon did not upgrade the connection", hints::kCompareVersions});
 }
 
 io::Fd Client::daemon_pidfd() const { return io::peer_pidfd(fd_.get()); }
@@ -121,7 +122,7 @@ Result<void, Error> Client::wait(io::Interest interest) {
     if (ready == output_fd_) return Fail(Error{Errc::kCancelled, "output was closed", ""});
     if (ready) return {};
     if (std::chrono::steady_clock::now() >= deadline)
-      return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", Remedy::kShowStatus});
+      return Fail(Error{Errc::kTimeout, "timed out waiting for the daemon", hints::kShowStatus});
   }
 }
 

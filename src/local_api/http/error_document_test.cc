@@ -4,8 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/remedies.h"
-#include "local_api/doc/command_hints.h"
+#include "base/problem_ids.h"
 
 namespace ginnel::local_api {
 namespace {
@@ -55,15 +54,14 @@ TEST(ErrorDocument, UnknownRemedyKeepsTheHint) {
   EXPECT_EQ(parsed.hint, "h");
 }
 
-TEST(ErrorDocument, EveryRemedyHasACompleteWording) {
-  for (std::uint16_t number = 1; number < kRemedyNumberLimit; ++number) {
-    const std::string hint = doc::command_hint(Remedy{number}, {"a", "b"});
-    EXPECT_EQ(hint.empty(), remedy_name(Remedy{number}).empty()) << number;
-    EXPECT_EQ(hint.find_first_of("{}?"), hint.npos) << hint;
-  }
-  EXPECT_TRUE(doc::command_hint(Remedy::kJoinWithNewIdentity).starts_with("ginnel join --new"));
-  EXPECT_TRUE(doc::command_hint(Remedy::kJoinWithNewIdentity, {"hub"})
-                  .starts_with("ginnel join --hub --new"));
+// An attached library, also one of 0.4, needs the name to put the hint into its own words.
+TEST(ErrorDocument, CarriesAnInternalHintByName) {
+  const std::string json = error_document({Errc::kUsage, "t", hints::kRetire, {"bob"}});
+  EXPECT_EQ(json, R"({"v":1,"error":{"code":"E_USAGE","text":"t",)"
+                  R"("hint":"ginnel revoke --retire bob",)"
+                  R"("remedy":"retire","remedy_arguments":["bob"],"exit":2}})");
+  EXPECT_EQ(with_library_hint(parse_error_document(json).value()).hint,
+            "retire bob instead; see admin().revoke()");
 }
 
 }  // namespace

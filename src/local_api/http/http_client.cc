@@ -1,9 +1,8 @@
 #include "local_api/http/http_client.h"
 
-#include <ginnel/remedy.h>
-
 #include <charconv>
 
+#include "base/problem_ids.h"
 #include "local_api/http/error_document.h"
 
 namespace ginnel::local_api {
@@ -12,7 +11,7 @@ namespace {
 constexpr std::string_view kMissed = R"({"v":1,"missed":)";
 
 Error malformed_response() {
-  return {Errc::kInternal, "malformed response from the daemon", Remedy::kCompareVersions};
+  return {Errc::kInternal, "malformed response from the daemon", hints::kCompareVersions};
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/problem_ids.h"
 #include "io/file.h"
 #include "io/signals_blocked.h"
 #include "local_api/http/client.h"
@@ -175,7 +176,7 @@ Error http_error(const Endpoint& bind, const error_code& error) {
 Result<void, Error> check_socket_path(const std::filesystem::path& path) {
   if (path.string().size() + sizeof ".new" <= sizeof(sockaddr_un::sun_path)) return {};
   return Fail(Error{Errc::kFile, "control socket " + path.string() + ": the path is too long",
-                    Remedy::kShortenDirectory});
+                    hints::kShortenDirectory});
 }
 
 Result<std::unique_ptr<Server>, Error> Server::listen(const std::filesystem::path& path,

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
+#include "base/problems.h"
 #include "config/ports.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/subjects.h"
 #include "node/paths/hub_client/hub_diagnosis.h"
 
@@ -13,7 +13,7 @@ namespace {
 
 std::string hint_for(const std::string& code) {
   for (const HubErrorInfo& cause : hub_errors()) {
-    if (code_name(cause.code) == code) return doc::command_hint(make_hub_error(cause.code, ""));
+    if (code_name(cause.code) == code) return command_hint(make_hub_error(cause.code, ""));
   }
   return "ginnel help " + code;
 }
@@ -74,7 +74,7 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
   if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
   if (auto problem = info.tun_error) {
     problem->text = "no TUN device, using userspace networking: " + problem->text;
-    if (doc::command_hint(*problem).empty()) problem->hint = hint_for("E_NO_TUN");
+    if (command_hint(*problem).empty()) problem->hint = hint_for("E_NO_TUN");
     warn("E_NO_TUN", *problem);
   }
   for (const Error& problem : uplink_problems(status, info)) warn("E_UPLINK", problem);
@@ -91,8 +91,7 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
   out.insert(out.end(), info.shared_problems.begin(), info.shared_problems.end());
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
-    const std::string text =
-        doc::with_command_hint(notice.text, notice.remedy, notice.remedy_arguments);
+    const std::string text = with_command_hint(notice.text, notice.remedy, notice.remedy_arguments);
     out.push_back({notice.code, error ? "error" : "warning", text, hint_for(notice.code)});
   }
   for (doc::Problem& problem : out) {

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
+#include "base/problems.h"
 #include "io/clock.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
@@ -52,7 +52,7 @@ void add_election_status(const node::Node& node, doc::Status& status) {
     status.health.push_back({.code = std::string(code_name(Errc::kNoQuorum)),
                              .severity = "error",
                              .text = "no Master: " + outage->error.text,
-                             .fix = doc::command_hint(outage->error),
+                             .fix = command_hint(outage->error),
                              .cause = std::string(outage->cause),
                              .subject = kMasterSubject});
   }

@@ -1,6 +1,6 @@
 #include "local_api/status/kv_status.h"
 
-#include "local_api/doc/command_hints.h"
+#include "base/problems.h"
 #include "local_api/status/subjects.h"
 #include "node/coordination/kv/kv_service.h"
 
@@ -30,7 +30,7 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
   if (!hubs) problem = hubs.error();
   if (!problem) return;
   status.kv->problem = problem->text;
-  status.kv->hint = doc::command_hint(*problem);
+  status.kv->hint = command_hint(*problem);
   const bool is_used = service.client().is_used() || node.election_manager().is_etcd_hub() ||
                        (service.server() && service.server()->is_used());
   // An unreachable hub is reported by itself.

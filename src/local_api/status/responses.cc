@@ -4,7 +4,6 @@
 #include "base/rfc3339.h"
 #include "config/ports.h"
 #include "io/clock.h"
-#include "local_api/doc/command_hints.h"
 #include "local_api/status/election_status.h"
 #include "local_api/status/health.h"
 #include "local_api/status/kv_status.h"

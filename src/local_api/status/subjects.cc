@@ -1,7 +1,7 @@
 #include "local_api/status/subjects.h"
 
 #include "base/join_text.h"
-#include "local_api/doc/command_hints.h"
+#include "base/problems.h"
 #include "proto/wire/health.h"
 
 namespace ginnel {
@@ -22,7 +22,7 @@ doc::Problem health_warning(std::string_view code, const Error& error, std::stri
   return {.code = std::string(code),
           .severity = "warning",
           .text = error.text,
-          .fix = doc::command_hint(error),
+          .fix = command_hint(error),
           .subject = std::move(subject)};
 }
 

@@ -1,6 +1,6 @@
 #include "node/admin/admin_keys.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 
@@ -72,7 +72,7 @@ Result<records::Key, Error> AdminKeys::resolve(std::string_view text) const {
   return Fail(Error{Errc::kUnknownPeer,
                     (matches.empty() ? "no admin key is named " : "several admin keys are named ") +
                         std::string(text),
-                    Remedy::kUseKeyFingerprint});
+                    hints::kUseKeyFingerprint});
 }
 
 Result<RootRequest, Error> AdminKeys::new_request() const {
@@ -95,7 +95,7 @@ Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& ad
   if (authority_.tenure_of(self_.provenance).end != 0)
     return Fail(Error{Errc::kUsage,
                       "an admin key would outlast this node's end date",
-                      Remedy::kRemoveOwnEndDate,
+                      hints::kRemoveOwnEndDate,
                       {self_.name}});
   const auto active = std::ranges::count_if(authority_.admins(), [&](const auto& entry) {
     // This node's present key does not count, because the new one is about to replace it.
@@ -104,7 +104,7 @@ Result<RootRequest, Error> AdminKeys::request_appointment(const records::Key& ad
   });
   if (std::cmp_greater_equal(active, records::kAdminsMax))
     return Fail(
-        Error{Errc::kUsage, "a network has at most 16 admin keys", Remedy::kRemoveAnyAdminKey});
+        Error{Errc::kUsage, "a network has at most 16 admin keys", hints::kRemoveAnyAdminKey});
   auto out = new_request();
   if (out)
     out->appointment = {admin, name, self_.id, records::parse_certificate(self_.chain)->settings()};
@@ -118,12 +118,12 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
   if (authority_.scope_of(self_.id) != records::Audience::kHistory)
     return Fail(Error{Errc::kDenied,
                       "cannot remove an admin key: this node does not have its records",
-                      Remedy::kUseHubOrAddAdminKey});
+                      hints::kUseHubOrAddAdminKey});
   if (options.keep_all && !records_.is_up_to_date())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot keep all records of an admin key: no other node has confirmed that "
                       "this one has them all",
-                      Remedy::kWaitOrNameLastGood});
+                      hints::kWaitOrNameLastGood});
 
   std::vector<RecordPtr> all;  // ordered by hash
   for (const auto& [hash, entry] : authority_.set().entries()) {
@@ -136,7 +136,7 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
       const auto found = std::ranges::lower_bound(all, id, {}, id_of);
       if (std::ranges::upper_bound(all, id, {}, id_of) - found != 1)
         return Fail(Error{Errc::kUsage, id + " does not identify a record of " + std::string(admin),
-                          Remedy::kFindRecord});
+                          hints::kFindRecord});
       const records::Hash& hash = (*found)->hash;
       kept.insert(hash);
       if (ids == &options.last_good) kept.merge(records::chain_of(authority_.set(), hash));
@@ -157,7 +157,7 @@ Result<RemovalPlan, Error> AdminKeys::plan_removal(std::string_view admin,
     std::erase_if(out.kept, [&](const RecordPtr& record) { return horizon.is_obsolete(*record); });
   if (out.kept.size() > records::kKeptRecordsMax)
     return Fail(Error{Errc::kUsage, "cannot keep more records than one machine would have signed",
-                      Remedy::kFindFork});
+                      hints::kFindFork});
   return out;
 }
 
@@ -168,7 +168,7 @@ Result<RootRequest, Error> AdminKeys::request_removal(const RemovalPlan& plan,
   const RecordPtr appointment = authority_.admins().at(plan.admin).appointment;
   if (!appointment)
     return Fail(
-        Error{Errc::kUnknownPeer, "this node lacks the key's appointment", Remedy::kListHubs});
+        Error{Errc::kUnknownPeer, "this node lacks the key's appointment", hints::kListHubs});
   std::set<records::Hash> kept;
   for (const RecordPtr& record : plan.kept) kept.insert(record->hash);
   out->removal = {plan.admin, {}, authority_.checkpoint_after_removal(plan.admin, kept)};

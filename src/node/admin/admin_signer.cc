@@ -2,6 +2,7 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "proto/records/codec.h"
 #include "proto/records/compaction.h"
 
@@ -16,7 +17,7 @@ constexpr std::size_t invitations_part(std::size_t limit) { return limit / 4 * 3
 // A key with a fork cannot be rotated.
 Error limit_error(bool has_fork) {
   return {Errc::kDenied, "this key has reached its limit of records",
-          has_fork ? Remedy::kRemoveForkedAdminKey : Remedy::kRotateAdminKey};
+          has_fork ? hints::kRemoveForkedAdminKey : hints::kRotateAdminKey};
 }
 
 }  // namespace
@@ -54,7 +55,7 @@ Error AdminSigner::denial(std::string text) const {
     if (appointed.holder != self_.id && !authority_.is_revoked(appointed.holder))
       names += (names.empty() ? "" : " or ") + (holder ? holder->record.name : appointed.name);
   }
-  if (names.empty()) return {Errc::kDenied, std::move(text), Remedy::kAddAdminKeyWithRoot};
+  if (names.empty()) return {Errc::kDenied, std::move(text), hints::kAddAdminKeyWithRoot};
   return {Errc::kDenied, std::move(text), Remedy::kUseAdminNode, {names}};
 }
 
@@ -63,7 +64,7 @@ Result<void, Error> AdminSigner::check_network(const std::string& action) const 
   return Fail(
       Error{Errc::kSharedSecret,
             "cannot " + action + ": a shared-secret network has no tokens and no administrators",
-            Remedy::kUseSharedSecret});
+            hints::kUseSharedSecret});
 }
 
 Result<void, Error> AdminSigner::check(const std::string& action) const {
@@ -75,7 +76,7 @@ Result<void, Error> AdminSigner::check(const std::string& action) const {
   // A peer's own copy can be old, and nobody else would learn of the change.
   if (!config_.hub && !records_.is_synced_with_a_hub())
     return Fail(Error{Errc::kHubUnreachable, "cannot " + action + ": no hub is reachable",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
   if (!appointment()) return deny("the root key has not appointed this node's admin key");
   const auto& appointed = appointment()->as<records::Appointment>();
   if (!authority_.is_admin(appointed.admin)) return deny("this node's admin key was removed");
@@ -89,7 +90,7 @@ Result<void, Error> AdminSigner::check_level(const records::Body& body) const {
   return Fail(Error{Errc::kVersion,
                     "this change uses a feature of network level " + std::to_string(required) +
                         ", but the network is at level " + std::to_string(authority_.level()),
-                    Remedy::kRaiseLevel});
+                    hints::kRaiseLevel});
 }
 
 Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body body,
@@ -99,7 +100,7 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
     return Fail(Error{Errc::kDenied,
                       "record " + records::short_id(replaced->hash) +
                           " has a version that no honest admin key would sign",
-                      Remedy::kRemoveDishonestAdminKey});
+                      hints::kRemoveDishonestAdminKey});
   }
   const bool is_invitation = std::holds_alternative<records::Invitation>(body);
   const std::size_t kept_max =
@@ -151,7 +152,7 @@ void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& 
     out_.notice(Notice::Level::kWarning, "",
                 "the admin key has records that this node has not signed, so it was copied or this "
                 "node was restored from a backup",
-                Remedy::kRemoveForkedAdminKey);
+                hints::kRemoveForkedAdminKey);
 }
 
 // The head is local, so that this chain never comes to include a thief's records.

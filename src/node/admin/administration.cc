@@ -1,8 +1,7 @@
 #include "node/admin/administration.h"
 
-#include <ginnel/remedy.h>
-
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 
@@ -45,7 +44,7 @@ Result<Id, Error> Administration::resolve(Instant now, std::string_view peer) co
   if (matches.size() == 1 || !std::get<0>(best)) return matches.front().id;
   return Fail(Error{Errc::kUnknownPeer,
                     std::to_string(matches.size()) + " nodes are named " + spec.name,
-                    Remedy::kUseNodeId});
+                    hints::kUseNodeId});
 }
 
 Result<records::Member, Error> Administration::find_member(Instant now,
@@ -54,12 +53,12 @@ Result<records::Member, Error> Administration::find_member(Instant now,
   if (!id) return Fail(id.error());
   const auto member = registry_.find(*id);
   if (authority_.is_revoked(*id) || (member && member->verdict > Verdict::kUnconfirmed))
-    return Fail(Error{Errc::kRevoked, std::string(peer) + " is revoked", Remedy::kInviteNewNode});
+    return Fail(Error{Errc::kRevoked, std::string(peer) + " is revoked", hints::kInviteNewNode});
   if (member) return *member;
   if (find_client(peer)) return Fail(names_->resolve(peer).error());
   return Fail(Error{Errc::kUnknownPeer,
                     "no hub has reported the enrollment of " + std::string(peer),
-                    Remedy::kListNodes});
+                    hints::kListNodes});
 }
 
 bool Administration::is_name_in_use(const std::string& name, const Id& except) const {
@@ -127,7 +126,7 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   }
   if (others.empty() && authority_.hubs().size() > 1)
     return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
-                      Remedy::kReadmitHubs});
+                      hints::kReadmitHubs});
   if (std::ranges::none_of(others, [&](const Id& id) {
         return authority_.current<records::HubInfo>(id) != nullptr;
       }))
@@ -174,17 +173,17 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
     id = *literal;
   if (!id) return id;
   if (*id == self_.id)
-    return Fail(Error{Errc::kUsage, "a node cannot revoke itself", Remedy::kRevokeElsewhere});
+    return Fail(Error{Errc::kUsage, "a node cannot revoke itself", hints::kRevokeElsewhere});
   if (options.is_retirement && !id->is_hub())
     return Fail(Error{
-        Errc::kUsage, std::string(peer) + " is not a hub", Remedy::kRetire, {std::string(peer)}});
+        Errc::kUsage, std::string(peer) + " is not a hub", hints::kRetire, {std::string(peer)}});
   if (auto checked = check_retirement(*id); !checked && options.is_retirement)
     return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
     if (options.is_unlisted && !options.is_retirement)
       return Fail(Error{Errc::kUsage,
                         "cannot remove " + std::string(peer) + ": it is a hub",
-                        Remedy::kRetire,
+                        hints::kRetire,
                         {std::string(peer)}});
     if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
       return Fail(confirmed.error());
@@ -215,12 +214,12 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
   if (trust_.end_of(member->membership.provenance()) <= wall(now))
     return Fail(Error{Errc::kRevoked,
                       "cannot readmit " + member->name + ": its end date has passed",
-                      Remedy::kExtendAccess,
+                      hints::kExtendAccess,
                       {member->name}});
   if (is_name_in_use(member->name, member->id))
     return Fail(Error{Errc::kNameTaken,
                       "cannot readmit " + std::string(peer) + ": another node has its name",
-                      Remedy::kRenameNode});
+                      hints::kRenameNode});
   if (auto bound = bind_if_required(now, *member); !bound) return Fail(bound.error());
   if (auto done = sign(now, records::Confirmation{{member->membership.provenance().enrollment}});
       !done)
@@ -255,14 +254,14 @@ Result<Id, Error> Administration::sign_tagging(Instant now, const Id& id, NodeTa
   for (const std::string& key : del) {
     // Ignoring a typo would silently leave the node's privileges in place.
     if (result.erase(key) == 0)
-      return Fail(Error{Errc::kUsage, "the node has no tag " + key, Remedy::kListNodes});
+      return Fail(Error{Errc::kUsage, "the node has no tag " + key, hints::kListNodes});
   }
   for (const auto& [key, value] : set) result[key] = value;
   if (!wire::are_valid_tags(wire::to_tags(result)))
     return Fail(Error{
         Errc::kUsage,
         "tag limit exceeded: at most 16 tags and 256 bytes in total, with keys of 1 to 64 bytes",
-        Remedy::kRemoveNodeTags});
+        hints::kRemoveNodeTags});
   return sign_change(now, records::Tagging{id, wire::to_tags(set), del});
 }
 

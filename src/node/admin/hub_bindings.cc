@@ -1,7 +1,7 @@
 // State from 0.3: its invitations left a hub's name and address open, so an admin signs
 // them afterward.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -62,7 +62,7 @@ Result<HubBinding, Error> Administration::plan_binding(const records::Member& hu
     if (other.membership.terms().is_ephemeral) continue;
     if (other.name == binding->name || other.membership.grant().ipv4 == binding->claim.ipv4)
       return cannot_bind(hub, other.name + " (" + other.id.text() + ") has one of them too",
-                         Remedy::kRevokeImpostor);
+                         hints::kRevokeImpostor);
   }
   if (names_->clients().holds(binding->claim.ipv4))
     return cannot_bind(hub, "a WireGuard client has that address", "revoke one of the two");
@@ -72,7 +72,7 @@ Result<HubBinding, Error> Administration::plan_binding(const records::Member& hu
     if (awaits_peer(registry_, *token, clock_.wall))
       return cannot_bind(
           hub, "the token " + records::short_id(token->hash) + " gives one of them to a peer",
-          Remedy::kRevokeHubOrCancelToken);
+          hints::kRevokeHubOrCancelToken);
   }
   return binding;
 }

@@ -1,5 +1,5 @@
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -46,13 +46,13 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   if (terms.role == Role::kHub || terms.uses != 1 || terms.is_ephemeral || !terms.name.empty() ||
       !terms.tags.empty())
     return fail("the token is for one permanent peer, which inherits the name and tags",
-                Remedy::kCheckInviteOptions);
+                hints::kCheckInviteOptions);
   const auto member = find_member(now, peer);
   if (!member) return Fail(member.error());
   const records::Invitation& former = member->membership.terms();
   if (member->id.is_hub())
     return fail("it is a hub", "restore it from a backup, or retire it and invite a new hub");
-  if (former.is_ephemeral) return fail("it is ephemeral", Remedy::kInviteEphemeral);
+  if (former.is_ephemeral) return fail("it is ephemeral", hints::kInviteEphemeral);
   terms.name = member->name;
   terms.ipv4 = former.ipv4;
   terms.tags = former.tags;
@@ -75,7 +75,7 @@ Result<void, Error> Administration::check_address(Instant now, const InviteOptio
   const Address& address = *options.ipv4;
   if (options.uses != 1 || !options.replace.empty())
     return fail("a fixed address requires a single-use token for a new node",
-                Remedy::kCheckInviteOptions);
+                hints::kCheckInviteOptions);
   if (!wire::is_assignable(address, config_.overlay_v4))
     return fail(address.text() + " is not a host address in " + config_.overlay_v4.text(),
                 "choose one in that range that does not end in 0 or 255");
@@ -86,8 +86,8 @@ Result<void, Error> Administration::check_address(Instant now, const InviteOptio
   if (use.state <= AddressUse::kReleased) return {};
   if (use.state == AddressUse::kPromised)
     return fail(address.text() + " is reserved for " + use.holder,
-                Remedy::kChangeAddressOrCancelToken);
-  return fail(address.text() + " belongs to " + use.holder, Remedy::kChangeAddressOrReplace);
+                hints::kChangeAddressOrCancelToken);
+  return fail(address.text() + " belongs to " + use.holder, hints::kChangeAddressOrReplace);
 }
 
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {
@@ -114,7 +114,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   std::ranges::sort(terms.tags);
   if (const char* problem = invitation_problem(terms))
     return Fail(
-        Error{Errc::kUsage, std::string("cannot invite: ") + problem, Remedy::kCheckInviteOptions});
+        Error{Errc::kUsage, std::string("cannot invite: ") + problem, hints::kCheckInviteOptions});
   if (!options.replace.empty()) {
     if (auto added = add_predecessor(now, options.replace, terms); !added)
       return Fail(added.error());
@@ -125,19 +125,19 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
   if (records::end_of(terms.tenure) <= wall(now))
     return Fail(Error{Errc::kUsage,
                       "cannot replace " + options.replace + ": its end date has passed",
-                      Remedy::kSetEndDate});
+                      hints::kSetEndDate});
   if (terms.tenure.end != 0)
     token.expiry_seconds = terms.expiry = std::min(terms.expiry, terms.tenure.end);
   // A thief who has a hub and its token can sign both the enrollment and the lease, so only the
   // invitation can fix the name.
   if (terms.role == Role::kHub && terms.name.empty())
     return Fail(Error{Errc::kUsage, "cannot invite: a token for a hub must fix the hub's name",
-                      Remedy::kInviteHub});
+                      hints::kInviteHub});
   // A hub that has just joined learns even its own standing from the others.
   if (token.hubs.empty() && authority_.hubs().empty())
     return Fail(Error{Errc::kHubUnreachable,
                       "cannot invite: no other hub has sent the network's records yet",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
   if (token.hubs.empty())
     return Fail(Error{Errc::kConfigValue, "cannot invite: no hub has a public address",
                       "set `public` in [hub] of ginnel.toml to HOST:PORT"});
@@ -147,7 +147,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
     if (!terms.ipv4)
       return Fail(Error{Errc::kAddressInUse,
                         "cannot invite: no free address in " + config_.overlay_v4.text(),
-                        Remedy::kReleaseAddress});
+                        hints::kReleaseAddress});
   }
   // Hubs reject a replacement token that is older than the last change of owner or end date.
   const records::RecordPtr inherited =
@@ -171,7 +171,7 @@ Result<void, Error> Administration::cancel_invite(Instant now, std::string_view 
   });
   if (found == invitations.end())
     return Fail(
-        Error{Errc::kTokenInvalid, "no such token: " + std::string(id), Remedy::kListTokens});
+        Error{Errc::kTokenInvalid, "no such token: " + std::string(id), hints::kListTokens});
   const auto is_enrolled = [&](const auto& hub) { return hub.second.invitation == *found; };
   if (revoke_nodes && std::ranges::any_of(authority_.hubs(), is_enrolled))
     return Fail(Error{Errc::kUsage, "the token has enrolled a hub, on which other nodes may depend",

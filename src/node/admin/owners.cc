@@ -1,5 +1,5 @@
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "node/admin/administration.h"
 
@@ -37,18 +37,18 @@ Result<records::Ownership, Error> Administration::plan_ownership(
   const std::uint64_t end = options.end.value_or(0);
   if (id.is_hub() && !options.empty())
     return fail("a hub has no owner or end date, because other nodes depend on it",
-                Remedy::kRetireLater);
+                hints::kRetireLater);
   if (!owner.empty() && !wire::is_valid_owner(owner))
     return fail("\"" + owner + "\" is not a valid owner",
                 "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");
   if (end > records::kSecondsMax)
-    return fail("the end date is too far ahead", Remedy::kRemoveEndDate);
+    return fail("the end date is too far ahead", hints::kRemoveEndDate);
   if (end != 0 && records::to_wall(end) <= wall(now))
     return fail("the end date " + rfc3339(records::to_wall(end)) + " has passed",
-                Remedy::kRevokeNow);
+                hints::kRevokeNow);
   if (end != 0 && authority_.admin_key_of(id))
     return fail("the node holds an admin key, which would outlast the end date",
-                Remedy::kRemoveNodesAdminKey);
+                hints::kRemoveNodesAdminKey);
   records::Ownership out{id, std::nullopt, options.end};
   if (options.owner) out.owner = authority_.current_owner(owner);
   return out;
@@ -92,7 +92,7 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
   if (!last)
     return Fail(Error{Errc::kUnknownPeer,
                       "no token, node or WireGuard client has the owner " + owner,
-                      Remedy::kListOwners});
+                      hints::kListOwners});
   if (authority_.tenure_of(self_.provenance).owner.name == owner)
     return Fail(Error{Errc::kUsage, "this node belongs to " + owner + ", and cannot revoke itself",
                       "run this on another node with an admin key, or change this node's owner"});
@@ -124,7 +124,7 @@ Result<void, Error> Administration::offboard(Instant now, const std::string& own
     const std::string name = admin.appointment->as<records::Appointment>().name;
     return Fail(Error{Errc::kConflict,
                       owner + " still has the admin key " + name,
-                      Remedy::kRemoveOwnersAdminKey,
+                      hints::kRemoveOwnersAdminKey,
                       {name}});
   }
   return {};

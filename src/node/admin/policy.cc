@@ -1,5 +1,6 @@
 #include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -48,15 +49,15 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
   if (const std::string problem = policy.problem(); !problem.empty())
     return Fail(
-        Error{Errc::kConfigValue, "the policy is invalid: " + problem, Remedy::kCheckPolicySyntax});
+        Error{Errc::kConfigValue, "the policy is invalid: " + problem, hints::kCheckPolicySyntax});
   if (auto allowed = signer_.check_level(policy); !allowed) return allowed;
   if (confirm_timeout < 0s || confirm_timeout.count() > acl::kRollbackSecondsMax)
     return Fail(Error{Errc::kUsage, "the confirmation timeout must be at most 1h",
-                      Remedy::kCheckPolicyOptions});
+                      hints::kCheckPolicyOptions});
   if (rules_.denies_all() && confirm_timeout > 0s)
     return Fail(Error{Errc::kUsage,
                       "the previous policy was lost or is unreadable, so there can be no rollback",
-                      Remedy::kApplyConfirmedPolicy});
+                      hints::kApplyConfirmedPolicy});
   for (const records::Naming& approval : plan_approvals(policy)) {
     if (auto done = sign(now, approval); !done) return done;
   }
@@ -81,7 +82,7 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
     return Fail(Error{Errc::kUsage,
                       rules_.was_rolled_back() ? "too late to confirm: the policy was rolled back"
                                                : "no policy is pending confirmation",
-                      Remedy::kApplyPolicy});
+                      hints::kApplyPolicy});
   }
   // Another admin's change may have replaced the one that the caller has tried out.
   const std::string pending = records::short_id(rules_.latest()->hash);
@@ -102,13 +103,13 @@ Result<void, Error> Administration::rollback_policy(Instant now, std::string_vie
   if (auto allowed = signer_.check("change the policy"); !allowed) return allowed;
   if (id.empty() && rules_.denies_all())
     return Fail(Error{Errc::kUsage, "this node lacks records, so it cannot tell what to undo",
-                      Remedy::kRollBackById});
+                      hints::kRollBackById});
   // A late call must not undo two changes. A restart ends the trial only on this node.
   if (id.empty() && rules_.was_rolled_back()) {
     const std::uint32_t seconds = rules_.latest()->as<records::PendingPolicy>().rollback_seconds;
     if (seconds == 0 || records::to_wall(rules_.latest()->time + seconds) <= wall(now))
       return Fail(Error{Errc::kUsage, "the last change has already been rolled back",
-                        Remedy::kRollBackFurther});
+                        hints::kRollBackFurther});
   }
   // Signing the confirmed policy again would endorse it even if a thief had signed it.
   if (id.empty() && (rules_.rollback_at() || rules_.was_rolled_back()))
@@ -124,7 +125,7 @@ Result<void, Error> Administration::rollback_policy(Instant now, std::string_vie
                        confirm_timeout);
   if (!id.empty())
     return Fail(Error{Errc::kUsage, "no confirmed policy has the id " + std::string(id),
-                      Remedy::kShowAuditLog});
+                      hints::kShowAuditLog});
   return Fail(Error{Errc::kUsage, "there is no earlier policy",
                     "to allow all traffic, apply a file with allow = \"all\""});
 }

@@ -1,5 +1,5 @@
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -20,7 +20,7 @@ std::uint32_t next_store_generation(const records::RecordSet& set, std::uint32_t
 
 Error concurrent_move_error() {
   return {Errc::kConflict, "another move or restore of the key-value store has started",
-          Remedy::kShowAuditLog};
+          hints::kShowAuditLog};
 }
 
 }  // namespace
@@ -39,7 +39,7 @@ Result<records::StoreLocation, Error> Administration::plan_store_move(Instant no
   if (hub && !authority_.is_hub(*hub))
     return Fail(Error{Errc::kUsage,
                       "the store's destination must be etcd, or a hub that is not revoked",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
   plan.successor = {next_store_generation(authority_.set(), plan.current.generation),
                     rng_.array<4>(), hub};
   return plan;
@@ -65,7 +65,7 @@ Result<void, Error> Administration::check_retirement(const Id& hub) const {
   if (location->current.hub != hub && !(location->successor && location->successor->hub == hub))
     return {};
   return Fail(Error{Errc::kConflict, "cannot retire the hub: it holds the key-value store",
-                    Remedy::kMoveStoreFirst});
+                    hints::kMoveStoreFirst});
 }
 
 }  // namespace ginnel::node

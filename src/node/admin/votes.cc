@@ -1,5 +1,5 @@
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -30,7 +30,7 @@ Result<void, Error> Administration::recover_election(Instant now, std::string_vi
     if (online.size() != 1)
       return Fail(Error{Errc::kUsage,
                         "cannot recover: name the hub that is to become the only voter",
-                        Remedy::kNameHubToRecover});
+                        hints::kNameHubToRecover});
     id = online.front();
   }
   if (!id) return Fail(id.error());

@@ -1,6 +1,6 @@
-#include <ginnel/remedy.h>
 
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 #include "node/admin/administration.h"
 
 namespace ginnel::node {
@@ -58,9 +58,8 @@ Result<void, Error> Administration::check_binding(const WgClientOptions& client,
     const auto& first = other.record->as<records::WgClient>();
     if ((other.key == client.key && other.gateway == client.gateway) ||
         (first.key == client.key && first.gateway == client.gateway)) {
-      return other.is_revoked
-                 ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
-                 : reject(Errc::kExists, "key already in use", Remedy::kListNamesInUse);
+      return other.is_revoked ? reject(Errc::kRevoked, "its key was revoked", "generate a new key")
+                              : reject(Errc::kExists, "key already in use", hints::kListNamesInUse);
     }
     if (other.gateway == client.gateway && !other.is_revoked) ++served;
   }
@@ -76,8 +75,8 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
   if (is_name_in_use(options.name, Id()))
     return client_error(Errc::kNameTaken, options.name, "name already in use",
                         find_client(options.name) && !authority_.uses_shared_secret()
-                            ? Remedy::kReplaceWgClient
-                            : Remedy::kListNamesInUse);
+                            ? hints::kReplaceWgClient
+                            : hints::kListNamesInUse);
   if (!wire::are_valid_tags(options.tags))
     return client_error(Errc::kUsage, options.name, "too many tags",
                         "use at most 16 tags and 256 bytes");
@@ -106,15 +105,15 @@ Result<records::WgClientState, Error> Administration::rebind_wg_client(
   const auto client = find_client(options.name);
   if (!client)
     return Fail(Error{Errc::kUnknownPeer, "no WireGuard client is named " + options.name,
-                      Remedy::kListNodes});
+                      hints::kListNodes});
   if (!options.tags.empty() || !options.tenure.empty())
     return Fail(Error{Errc::kUsage, "a replacement keeps the client's tags, owner and end date",
-                      Remedy::kChangeNodeSettings});
+                      hints::kChangeNodeSettings});
   if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
   const auto done = sign_change(now, records::Rebinding{client->id, options.key, options.gateway});
   if (!done) return Fail(done.error());
   if (auto rebound = find_client(client->id.text())) return *std::move(rebound);
-  return Fail(Error{Errc::kRevoked, "the client was revoked", Remedy::kAddWgClientAgain});
+  return Fail(Error{Errc::kRevoked, "the client was revoked", hints::kAddWgClientAgain});
 }
 
 bool Administration::stores_wg_profiles() const {

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "node/messaging/parcel_table.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/port_stream.h"
@@ -43,7 +44,7 @@ Error reset_error(Code code, const std::string& channel) {
     case Code::kRejected: return {Errc::kRefused, "the peer has reached its connection limit", ""};
     case Code::kPeerTimeout: return {Errc::kUnreachable, "the peer abandoned the stream", ""};
     case Code::kDenied:
-      return {Errc::kDenied, "denied by the peer's access rules", Remedy::kShowPeerPolicy};
+      return {Errc::kDenied, "denied by the peer's access rules", hints::kShowPeerPolicy};
     case Code::kStopped: return {Errc::kCancelled, "the peer has closed the stream", ""};
     case Code::kApplication: break;
   }

@@ -3,6 +3,7 @@
 #include <ginnel/remedy.h>
 
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 #include "base/route_rule.h"
 #include "proto/acl/rule.h"
 
@@ -22,13 +23,13 @@ Error bad_channel_error() { return {Errc::kUsage, "channel name must be 1 to 64 
 
 Error unknown_listeners_error(const std::string& channel) {
   return {Errc::kHubUnreachable, "no hub has reported which nodes listen on channel " + channel,
-          Remedy::kDiagnoseHost};
+          hints::kDiagnoseHost};
 }
 
 Error clock_conflict_error(const Id& listener) {
   return {Errc::kClock,
           "the certificate of " + listener.text() + " is not valid by this host's clock",
-          Remedy::kDiagnoseHost};
+          hints::kDiagnoseHost};
 }
 
 void Subscriptions::add(const KcpStreamKey& pattern) {

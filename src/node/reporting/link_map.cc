@@ -1,9 +1,8 @@
 #include "node/reporting/link_map.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -22,7 +21,7 @@ Result<Id, Error> LinkMap::request() {
     return *hub->id;
   }
   return Fail(Error{Errc::kHubUnreachable, "cannot fetch the link map: no hub is reachable",
-                    Remedy::kListHubs});
+                    hints::kListHubs});
 }
 
 void LinkMap::handle_request(Instant now, Session& session) {

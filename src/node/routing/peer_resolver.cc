@@ -1,10 +1,9 @@
 #include "node/routing/peer_resolver.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 #include "proto/acl/policy.h"
 #include "proto/wire/fields.h"
 
@@ -85,7 +84,7 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
     if (admission_.is_allowed(found->record.id)) return found->record.id;
     return Fail(Error{Errc::kDenied,
                       std::string(peer) + " is not in this node's network.allow",
-                      Remedy::kAllowPeer,
+                      hints::kAllowPeer,
                       {found->record.id.text()}});
   }
   const bool by_address = spec.address && std::ranges::count(self_.addresses, *spec.address) > 0;
@@ -95,12 +94,12 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (holder && holder->id.is_nil()) {
     return Fail(Error{Errc::kUnknownPeer,
                       name + " is a WireGuard client: it has no Id and supports only IP traffic",
-                      Remedy::kUseSystemPing});
+                      hints::kUseSystemPing});
   }
   if (const auto claimant = trust_.pins().holder_of_name(spec.name); claimant && !holder) {
     return Fail(Error{Errc::kDenied,
                       acl::unapproved_name_text({.id = *claimant, .name = spec.name}),
-                      Remedy::kApproveName,
+                      hints::kApproveName,
                       {claimant->text(), spec.name}});
   }
   if (spec.has_foreign_domain()) return Fail(foreign_domain_error(peer, config_.network_name));
@@ -108,7 +107,7 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
                              : spec.address ? "no peer with address "
                                             : "no peer named ";
   const Remedy remedy =
-      hub_client_.is_lost() && !config_.hub ? Remedy::kListPeersWithoutHub : Remedy::kListPeers;
+      hub_client_.is_lost() && !config_.hub ? hints::kListPeersWithoutHub : hints::kListPeers;
   return Fail(Error{Errc::kUnknownPeer, prefix + name, remedy});
 }
 

@@ -1,8 +1,8 @@
 #include "node/sessions/hello_handler.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
+
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 
@@ -94,7 +94,7 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
                            "refused " + certificate->id().text() +
                                ": its release of Ginnel is older than " +
                                requirement_of(records_.level()).release_text(),
-                           Remedy::kShowLevel);
+                           hints::kShowLevel);
   }
   reject(session, {RejectCode::kVersion,
                    is_peer_newer ? "it runs a release of Ginnel that is too old for this node"

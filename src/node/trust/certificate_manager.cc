@@ -1,7 +1,6 @@
 #include "node/trust/certificate_manager.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "node/core/identity/bootstrap.h"
 
 namespace ginnel::node {
@@ -185,7 +184,7 @@ std::uint64_t CertificateManager::store_rotation(const crypto::SessionSecret& ke
 Result<void, Error> CertificateManager::rotate_session_key(Instant now, crypto::SessionSecret key) {
   if (rotation_)
     return Fail(Error{Errc::kExists, "key rotate: a rotation is already in progress",
-                      Remedy::kListNodeKeys});
+                      hints::kListNodeKeys});
   ByteVector chain = sign(now, current(), crypto::derive_public_key(key));
   const std::uint64_t ticket = store_rotation(key, chain);
   rotation_.emplace(Rotation{std::move(key), std::move(chain), ticket});
@@ -211,7 +210,7 @@ void CertificateManager::finish_rotation(Instant now) {
   } else {
     store_rotation(own_.session, own_.chain);  // supersedes the write that the driver is retrying
     result.error =
-        Error{Errc::kFile, "key rotate: cannot store the new key", Remedy::kCheckDiskForKey};
+        Error{Errc::kFile, "key rotate: cannot store the new key", hints::kCheckDiskForKey};
   }
   handle_trust_changed(now);  // this node may have been renamed during the commit
   emit(std::move(result));

@@ -1,6 +1,6 @@
 // Deregistration with complete nodes.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -59,7 +59,7 @@ TEST_F(DeregistrationTest, FailsWithoutHub) {
   const auto result = deregister(*bob);
   ASSERT_TRUE(result && result->error);
   EXPECT_EQ(result->error->code, Errc::kHubUnreachable);
-  EXPECT_EQ(result->error->remedy, Remedy::kAskToRevoke);
+  EXPECT_EQ(result->error->remedy, hints::kAskToRevoke);
   EXPECT_EQ(result->error->remedy_arguments, std::vector<std::string>{"bob"});
 }
 

@@ -1,6 +1,6 @@
 #include "node/trust/deregistration.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 
@@ -18,7 +18,7 @@ bool Deregistration::request() {
     emit(Deregistered{
         Error{Errc::kDenied,
               "the name " + self_.name + " was not released: only an admin can retire a hub",
-              Remedy::kAskToRetire,
+              hints::kAskToRetire,
               {self_.name}}});
     return false;
   }
@@ -31,7 +31,7 @@ void Deregistration::handle_timeout(Instant now) {
     return emit(
         Deregistered{Error{Errc::kHubUnreachable,
                            "the name " + self_.name + " was not released: no hub is reachable",
-                           Remedy::kAskToRevoke,
+                           hints::kAskToRevoke,
                            {self_.name}}});
   }
   if (!retry_.take_due(now)) return;

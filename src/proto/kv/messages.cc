@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/printable.h"
+#include "base/problem_ids.h"
 #include "proto/records/codec.h"
 
 namespace ginnel::kv {
@@ -93,24 +94,24 @@ Error to_error(const Response& response) {
     case Status::kFenced:
       return {Errc::kFenced, "the key was written with a newer fencing token",
               Remedy::kReacquireLock};
-    case Status::kNotFound: return {Errc::kUnknownKey, "no such key", Remedy::kListKeys};
+    case Status::kNotFound: return {Errc::kUnknownKey, "no such key", hints::kListKeys};
     case Status::kReusedId:
       return {Errc::kUsage, "the request id was already used for a different write",
               "repeat that write exactly, or use a new id"};
-    case Status::kDenied: return {Errc::kDenied, detail, Remedy::kShowPolicy};
+    case Status::kDenied: return {Errc::kDenied, detail, hints::kShowPolicy};
     case Status::kFull:
       return {Errc::kLimit, "the key-value store is full: " + detail,
               "on SQLite, delete keys or free disk space; with etcd, compact and defragment it, "
               "then disarm its alarm"};
     case Status::kMissing:
       return {Errc::kUnavailable, "the key-value store is missing from its hub or etcd cluster",
-              Remedy::kRestoreStore};
+              hints::kRestoreStore};
     case Status::kStopped:
       return {Errc::kUnavailable, "the key-value store was stopped for a move or restore",
-              Remedy::kResumeStoreMove};
+              hints::kResumeStoreMove};
     default:
       return {Errc::kUnavailable, "the key-value store is unavailable: " + detail,
-              Remedy::kCheckStore};
+              hints::kCheckStore};
   }
 }
 

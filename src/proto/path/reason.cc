@@ -1,10 +1,9 @@
 #include "proto/path/reason.h"
 
-#include <ginnel/remedy.h>
-
 #include <array>
 
 #include "base/assert.h"
+#include "base/problem_ids.h"
 
 namespace ginnel::path {
 namespace {
@@ -18,9 +17,9 @@ struct ReasonInfo {
 // In the order of the enum.
 constexpr std::array<ReasonInfo, static_cast<std::size_t>(Reason::kCount)> kReasons = {{
     {"R_OK", "using a direct path", ""},
-    {"R_IDLE", "no recent traffic, so no direct path is maintained", "", Remedy::kSendTraffic},
+    {"R_IDLE", "no recent traffic, so no direct path is maintained", "", hints::kSendTraffic},
     {"R_PROBING", "probing direct addresses", "wait a moment"},
-    {"R_NO_CANDIDATES", "the peer advertised no usable addresses", "", Remedy::kCheckPeerStatus},
+    {"R_NO_CANDIDATES", "the peer advertised no usable addresses", "", hints::kCheckPeerStatus},
     {"R_NO_ANSWER", "no response to direct probes",
      "allow UDP between the two networks, or forward the peer's port on its router"},
     {"R_PEER_SILENT", "the peer did not respond to the hole punching request",
@@ -45,7 +44,7 @@ constexpr std::array<ReasonInfo, static_cast<std::size_t>(Reason::kCount)> kReas
     {"R_RELAY_OFF", "the hub does not relay traffic",
      "the hub has hub.relay_rate = \"off\": change that, or set relay.enable on a peer that both "
      "ends can reach"},
-    {"R_NO_PATH", "no direct or relayed path to the peer", "", Remedy::kCheckHubsForPath},
+    {"R_NO_PATH", "no direct or relayed path to the peer", "", hints::kCheckHubsForPath},
     {"R_PROBE_PORT_CLOSED", "the hub's second UDP port, for NAT type detection, does not respond",
      "allow UDP to that port (hub.probe_port, by default 7701) through all firewalls"},
     {"R_UDP_SLOW", "UDP is throttled or lossy, and TCP is faster",

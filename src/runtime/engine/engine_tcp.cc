@@ -1,8 +1,7 @@
 // Engine: TCP fallback setup.
 #include <algorithm>
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "config/values.h"
 #include "io/clock.h"
 #include "runtime/engine/engine.h"
@@ -41,7 +40,7 @@ Result<void, Error> Engine::listen_for_tcp() {
     if (listener) continue;
     const auto code = listener.error().code;
     const std::string text = "hub.tcp: " + listener.error().text;
-    if (code == Errc::kPortBusy) return Fail(Error{code, text, Remedy::kUseReverseProxy});
+    if (code == Errc::kPortBusy) return Fail(Error{code, text, hints::kUseReverseProxy});
     return Fail(Error{
         code, text, "use a local address; ports below 1024 require root or CAP_NET_BIND_SERVICE"});
   }

@@ -2,6 +2,7 @@
 
 #include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "crypto/sign.h"
 #include "store/ephemeral_lock.h"
 
@@ -31,7 +32,7 @@ Result<void, Error> check_matches_enrollment(const config::ConfigFile& file,
   if (!was_renamed && !config.node.name.empty() && config.node.name != enrollment.name) {
     return mismatch("node.name is \"" + config.node.name + "\", but the certificate has \"" +
                         enrollment.name + "\"",
-                    Remedy::kRevertName);
+                    hints::kRevertName);
   }
   if (config.network.cidr && *config.network.cidr != enrollment.cidr) {
     return mismatch("network.cidr is " + config.network.cidr->text() + ", but the network uses " +
@@ -41,7 +42,7 @@ Result<void, Error> check_matches_enrollment(const config::ConfigFile& file,
   const bool hub = enrollment.role == Role::kHub;
   if (config.hub.has_value() == hub) return {};
   if (hub) return mismatch("[hub] is missing, but this node is a hub", "restore the [hub] section");
-  return mismatch("[hub] is present, but this node is a peer", Remedy::kRemoveHubSection);
+  return mismatch("[hub] is present, but this node is a peer", hints::kRemoveHubSection);
 }
 
 // Returns nullopt if the node enrolled with a token.
@@ -61,7 +62,7 @@ Result<std::optional<wire::SharedSecretKeys>, Error> load_secret_network(
   return Fail(Error{
       Errc::kWrongNetwork,
       file.path.string() + ": the secret in network.secret_file does not match this node's network",
-      Remedy::kRestoreSecret});
+      hints::kRestoreSecret});
 }
 
 }  // namespace

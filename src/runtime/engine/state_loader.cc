@@ -1,7 +1,6 @@
 #include "runtime/engine/state_loader.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "io/file.h"
 
 namespace ginnel::runtime {
@@ -10,7 +9,7 @@ namespace {
 using node::PolicyLoss;
 
 Error hub_state_error(Error error, const std::string& alternative) {
-  error.set_remedy(Remedy::kRestoreHub, {alternative});
+  error.set_remedy(hints::kRestoreHub, {alternative});
   return error;
 }
 

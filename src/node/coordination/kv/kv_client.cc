@@ -1,6 +1,6 @@
 #include "node/coordination/kv/kv_client.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 namespace {
@@ -59,7 +59,7 @@ Result<std::vector<Id>, Error> KvClient::find_hubs(
   const kv::StoreAddress& store = chosen ? *chosen : location_->current;
   if (store.hub && authority_.is_revoked(*store.hub))
     return Fail(Error{Errc::kUnavailable, "the hub of the key-value store was revoked",
-                      Remedy::kRestoreStoreElsewhere});
+                      hints::kRestoreStoreElsewhere});
   std::vector<Id> out;
   for (const auto& [hub, membership] : authority_.hubs()) {
     const Session* session = find(hub);

@@ -1,9 +1,8 @@
 #include "node/coordination/master/election_manager.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "base/timers.h"
 #include "proto/raft/voters.h"
 #include "proto/records/codec.h"
@@ -129,7 +128,7 @@ Result<Id, Error> ElectionManager::current_master() const {
   if (own_.uses_shared_secret()) {
     return Fail(Error{Errc::kSharedSecret, "a shared-secret network has no Master", ""});
   }
-  return Fail(Error{Errc::kNoQuorum, "there is currently no Master", Remedy::kShowMaster});
+  return Fail(Error{Errc::kNoQuorum, "there is currently no Master", hints::kShowMaster});
 }
 
 std::optional<raft::Term> ElectionManager::master_term(Instant now) const {
@@ -148,7 +147,7 @@ bool ElectionManager::is_outage(Instant now) const {
 
 Error external_election_error() {
   return {Errc::kUsage, "the Master is elected through etcd (hub.etcd), so there are no voters",
-          Remedy::kShowMaster};
+          hints::kShowMaster};
 }
 
 std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
@@ -162,9 +161,9 @@ std::optional<MasterOutage> ElectionManager::diagnose(Instant now) const {
   }
   if (uses_etcd() || report.second == raft::Outage::kExternal)
     return MasterOutage{"etcd",
-                        {Errc::kNoQuorum, "no hub holds the lease in etcd", Remedy::kCheckEtcd}};
+                        {Errc::kNoQuorum, "no hub holds the lease in etcd", hints::kCheckEtcd}};
   const auto [cause, text] = kOutages[static_cast<std::size_t>(report.second)];
-  return MasterOutage{cause, {Errc::kNoQuorum, report.first + " " + text, Remedy::kRepairVoters}};
+  return MasterOutage{cause, {Errc::kNoQuorum, report.first + " " + text, hints::kRepairVoters}};
 }
 
 // --- Messages

@@ -1,6 +1,6 @@
 // ElectionManager: the admin records that steer the election.
-#include <ginnel/remedy.h>
 
+#include "base/problem_ids.h"
 #include "node/coordination/master/election_manager.h"
 #include "proto/records/registry.h"
 
@@ -22,12 +22,12 @@ Error recovery_error(raft::Raft::RecoveryError error, bool has_slot) {
   if (error == kExhausted) return {Errc::kUsage, "too many recoveries", "create a new network"};
   if (error == kHasQuorum)
     return {Errc::kUsage, "cannot recover: a healthy majority of the voters is reachable",
-            Remedy::kRemoveVoter};
+            hints::kRemoveVoter};
   return {Errc::kUsage,
           has_slot ? "cannot recover: that slot is not available"
                    : "cannot recover: this hub does not know its slot, which keeps its fencing "
                      "tokens distinct from those of other hubs",
-          Remedy::kRecoverWithSlot};
+          hints::kRecoverWithSlot};
 }
 
 }  // namespace
@@ -54,7 +54,7 @@ Result<records::Recovery, Error> ElectionManager::plan_recovery(Instant now, con
   const Session* session = find(hub);
   if (!is_local && !(session && session->registration()))
     return Fail(Error{Errc::kNotAHub, "cannot recover: that is not a hub that is online",
-                      Remedy::kListHubs});
+                      hints::kListHubs});
 
   const auto known = master(now);
   const raft::Configuration config =

@@ -1,10 +1,9 @@
 #include "node/coordination/master/lock_client.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 #include <limits>
 
+#include "base/problem_ids.h"
 #include "base/timers.h"
 
 namespace ginnel::node {
@@ -19,7 +18,7 @@ constexpr Nanoseconds kLockResponseTimeout = 15s;
 constexpr Instant kNever{std::numeric_limits<std::int64_t>::max()};
 
 Error no_lock_master() {
-  return {Errc::kNoQuorum, "there is currently no Master to grant locks", Remedy::kShowMaster};
+  return {Errc::kNoQuorum, "there is currently no Master to grant locks", hints::kShowMaster};
 }
 
 Error lock_lost(const std::string& name, std::string reason) {
@@ -151,12 +150,12 @@ void LockClient::handle(Instant, Locks::iterator it, const LockRejected& rejecte
     case LockRejected::Code::kDenied:
       return fail(
           it, {Errc::kDenied, "no rule in the network ACL allows lock/" + name + " from this node",
-               Remedy::kShowPolicy});
+               hints::kShowPolicy});
     case LockRejected::Code::kLost:
       return fail(it, lock_lost(name, "the Master has no record of this node holding it"));
     case LockRejected::Code::kFull:
       return fail(it,
-                  {Errc::kWouldBlock, "the Master has reached its lock limit", Remedy::kListLocks});
+                  {Errc::kWouldBlock, "the Master has reached its lock limit", hints::kListLocks});
     case LockRejected::Code::kProvisional:
       return fail(it, {Errc::kNoQuorum, "only a provisional Master is available", ""});
   }
@@ -189,8 +188,8 @@ void LockClient::check_timers(Instant now, Locks::iterator it) {
   if (!lock.is_held && lock.options.try_only && !has_leader) return fail(it, no_lock_master());
   if (!has_leader) report_no_master(lock);
   if (!lock.is_held && has_leader && is_unresponsive) {
-    return fail(it, {Errc::kTimeout, "the Master did not respond to the lock request",
-                     Remedy::kShowMaster});
+    return fail(
+        it, {Errc::kTimeout, "the Master did not respond to the lock request", hints::kShowMaster});
   }
   send_request(now, it);
 }

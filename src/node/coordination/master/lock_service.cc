@@ -1,9 +1,8 @@
 #include "node/coordination/master/lock_service.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "base/timers.h"
 #include "proto/wire/signing.h"
 
@@ -82,7 +81,7 @@ void LockService::run_pending_lists(Instant now) {
       listing.retry_at = std::max(listing.retry_at, progress + kListRetryInterval);
     if (listing.deadline <= now) {
       emit(LocksListed{listing.call, Fail(Error{Errc::kNoQuorum, "no response from the Master",
-                                                Remedy::kShowMaster})});
+                                                hints::kShowMaster})});
       it = pending_lists_.erase(it);
       continue;
     }

@@ -1,8 +1,7 @@
 // ElectionManager: operator membership changes.
 #include "node/coordination/master/pending_conf_changes.h"
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "node/coordination/master/election_manager.h"
 #include "proto/raft/voters.h"
 #include "proto/records/codec.h"
@@ -26,14 +25,14 @@ Result<raft::ConfChangeRequest, Error> ElectionManager::plan_conf_change(Instant
   const auto master = this->master(now);
   if (uses_etcd()) return Fail(external_election_error());
   if (!master) {
-    return Fail(Error{Errc::kNoQuorum, "no Master is known to this node", Remedy::kShowMaster});
+    return Fail(Error{Errc::kNoQuorum, "no Master is known to this node", hints::kShowMaster});
   }
   const auto id = names_->resolve(peer);
   if (!id) return Fail(id.error());
   const raft::ConfChangeRequest request{*id, participates};
   if (!participates && !leaves_eligible_hub(request, master->members)) {
     return Fail(
-        Error{Errc::kUsage, peer + " is the last hub that can be Master", Remedy::kAddHubFirst});
+        Error{Errc::kUsage, peer + " is the last hub that can be Master", hints::kAddHubFirst});
   }
   return request;
 }
@@ -60,7 +59,7 @@ void ElectionManager::handle_duplicate_identity(Instant now, const Id& id) {
   const std::string name = peer ? peer->record.name : id.text();
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDuplicateIdentity)),
               name + " no longer votes because two machines share its identity",
-              Remedy::kStopCloneAndPromote, {name});
+              hints::kStopCloneAndPromote, {name});
   pump(now);
 }
 

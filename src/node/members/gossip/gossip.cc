@@ -1,9 +1,8 @@
 #include "node/members/gossip/gossip.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
+#include "base/problem_ids.h"
 #include "proto/swim/limits.h"
 
 namespace ginnel::node {
@@ -423,7 +422,7 @@ Result<void, Error> Gossip::change_tags(Instant now, const LocalTags::Tags& set,
     return Fail(Error{Errc::kUsage, "tags: role is set by the certificate", "choose another key"});
   }
   if (!agent_.set_tags(now, changed.all())) {
-    return Fail(Error{Errc::kUsage, "tags: too large or too many", Remedy::kShortenTags});
+    return Fail(Error{Errc::kUsage, "tags: too large or too many", hints::kShortenTags});
   }
   tags_ = std::move(changed);
   return {};

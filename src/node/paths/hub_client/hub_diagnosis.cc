@@ -1,6 +1,6 @@
 #include "node/paths/hub_client/hub_diagnosis.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 namespace {
@@ -56,7 +56,7 @@ Error root_cause(const HubSymptoms& symptoms) {
     return {
         Errc::kRevoked,
         "hub " + symptoms.hub + " rejected this node because " + reason.substr(0, reason.find(';')),
-        Remedy::kAskToExtendAccess};
+        hints::kAskToExtendAccess};
   }
   if (cause) {
     Error out = make_hub_error(*cause, symptoms.hub);
@@ -73,7 +73,7 @@ Error diagnose_hub(const HubSymptoms& symptoms) {
   Error out = root_cause(symptoms);
   if (symptoms.is_local_hub) adapt_remedy_for_hub(out);
   if (symptoms.no_hub_online && out.code == Errc::kHubUnreachable && !symptoms.is_revoked)
-    out.set_remedy(Remedy::kCheckHubOrItsAddress);
+    out.set_remedy(hints::kCheckHubOrItsAddress);
   return out;
 }
 

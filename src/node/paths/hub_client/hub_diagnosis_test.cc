@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/problem_ids.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -47,7 +49,7 @@ TEST(HubDiagnosis, UsesHubSpecificHint) {
 TEST(HubDiagnosis, SuggestsHubMovedOnlyWithoutOtherHubs) {
   EXPECT_EQ(diagnose_hub({.hub = "hub-a"}).remedy, Remedy::kNone);
   EXPECT_EQ(diagnose_hub({.hub = "hub-a", .no_hub_online = true}).remedy,
-            Remedy::kCheckHubOrItsAddress);
+            hints::kCheckHubOrItsAddress);
 }
 
 TEST(HubDiagnosisTracker, ReportsEachPersistentErrorOnce) {

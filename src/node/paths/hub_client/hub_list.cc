@@ -3,8 +3,7 @@
 // case the key changed.
 #include <algorithm>
 
-#include <ginnel/remedy.h>
-
+#include "base/problem_ids.h"
 #include "base/timers.h"
 #include "node/paths/hub_client/hub_client.h"
 #include "proto/records/codec.h"
@@ -265,7 +264,7 @@ void HubClient::connect_learned(Instant now, const crypto::SessionPublic& key) {
 
 Result<void, Error> HubClient::discover(Instant now, const std::vector<Endpoint>& endpoints) {
   if (has_all_hubs()) {
-    return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online", Remedy::kListHubs});
+    return Fail(Error{Errc::kUsage, "hub moved: all hubs are already online", hints::kListHubs});
   }
   idle_.record_use(now);
   supplied_ = endpoints;

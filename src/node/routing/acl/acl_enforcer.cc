@@ -1,9 +1,8 @@
 #include "node/routing/acl/acl_enforcer.h"
 
-#include <ginnel/remedy.h>
-
 #include "base/peer_spec.h"
 #include "base/printable.h"
+#include "base/problem_ids.h"
 #include "node/core/reserved_channels.h"
 #include "node/routing/wg_clients/client_principal.h"
 #include "proto/records/registry.h"
@@ -40,7 +39,7 @@ void AclEnforcer::handle_renamed(const std::string& old_name) {
   out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDenied)),
               "this node was renamed to " + self_.name +
                   ", but [[allow]] in ginnel.toml still refers to " + old_name,
-              Remedy::kUpdateLocalRules);
+              hints::kUpdateLocalRules);
 }
 
 // --- Principals
@@ -184,7 +183,7 @@ std::optional<Error> AclEnforcer::check_stream(const Id& from, const Id& to,
   record_denial(attempt);
   if (to == self_.id) ++inbound_denials_;
   return Error{Errc::kDenied, rules.explain(*set, attempt.from, attempt.to, attempt.service),
-               Remedy::kShowPolicy};
+               hints::kShowPolicy};
 }
 
 bool AclEnforcer::allows_to(Instant now, const Id& member, const Id& destination,

@@ -1,10 +1,9 @@
 #include "node/routing/wg_clients/wg_client_manager.h"
 
-#include <ginnel/remedy.h>
-
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "base/problem_ids.h"
 
 namespace ginnel::node {
 namespace {
@@ -23,7 +22,7 @@ WgClientConfig to_tunnel_config(const WgClientList::Client& client) {
 
 Error add_client_error(Errc code, const WgClientConfig& client, const std::string& reason) {
   return {code, "WireGuard client " + client.name + " cannot be added: " + reason,
-          Remedy::kListNamesInUse};
+          hints::kListNamesInUse};
 }
 
 wireguard::PeerConfig make_client_peer_config(WgClientConfig& client) {

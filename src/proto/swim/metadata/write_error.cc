@@ -1,6 +1,6 @@
 #include "proto/swim/metadata/write_error.h"
 
-#include <ginnel/remedy.h>
+#include "base/problem_ids.h"
 
 namespace ginnel::swim::metadata {
 namespace {
@@ -19,10 +19,10 @@ Error to_error(WriteError error, const Key& key) {
       return {Errc::kUsage,
               subject +
                   ": keys must be 1 to 512 bytes, and member keys are writable only by their owner",
-              Remedy::kCheckMetadataKey};
+              hints::kCheckMetadataKey};
     case WriteError::kDenied:
       return {Errc::kDenied, subject + ": no rule in the network ACL allows this node to write it",
-              Remedy::kShowPolicy};
+              hints::kShowPolicy};
     case WriteError::kTooLarge:
       return {Errc::kTooLarge,
               subject + ": exceeds the limit of 512 bytes per key or 1 MiB per value",
@@ -38,7 +38,7 @@ Error to_error(WriteError error, const Key& key) {
                   "metadata store (65536 keys) or this member's quota is full",
               "reuse keys, wait for the tombstones to expire, or keep short-lived keys in kv"};
     case WriteError::kUnknownKey:
-      return {Errc::kUnknownKey, subject + ": not found", Remedy::kListMetadata};
+      return {Errc::kUnknownKey, subject + ": not found", hints::kListMetadata};
     case WriteError::kClockSkew:
       return {Errc::kClock,
               subject + ": its version is more than 5 minutes ahead of this host's clock",
@@ -61,8 +61,8 @@ Result<void, Error> check_synced(const Metadata& metadata, Instant now) {
                       "synchronize the clocks, for example with NTP"});
   }
   if (metadata.is_synced()) return {};
-  return Fail(Error{Errc::kTimeout, "this member has not received all metadata yet",
-                    Remedy::kCheckMembers});
+  return Fail(
+      Error{Errc::kTimeout, "this member has not received all metadata yet", hints::kCheckMembers});
 }
 
 }  // namespace ginnel::swim::metadata

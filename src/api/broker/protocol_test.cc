@@ -1,0 +1,40 @@
+#include "api/broker/protocol.h"
+
+#include <ginnel/remedy.h>
+#include <gtest/gtest.h>
+
+#include "base/problem_ids.h"
+
+namespace ginnel::broker {
+namespace {
+
+ByteVector failure_frame(Remedy hint) {
+  ByteVector out;
+  append_frame(out, Notification(Completed{.error = Error{Errc::kDenied, "no", hint, {"bob"}}}));
+  return out;
+}
+
+Error error_for_program(const ByteVector& frame) {
+  ConstBytes input(frame);
+  return with_library_hint(std::get<Completed>(pop_notification(input).value()).error.value());
+}
+
+// Programs of 0.4 word every hint themselves, and their daemons send no wording.
+TEST(AttachProtocol, AnInternalHintTravelsAsItsNumber) {
+  const ByteVector frame = failure_frame(hints::kRetire);
+  // The text, no wording, no application code, hint 516, and one argument.
+  EXPECT_NE(to_hex(frame).find("020000006e6f000000000000000004020100000003000000626f62"),
+            std::string::npos);
+  EXPECT_EQ(error_for_program(frame).hint, "retire bob instead; see admin().revoke()");
+}
+
+TEST(AttachProtocol, AnErrorSurvivesAHintOfALaterRelease) {
+  const Error error = error_for_program(failure_frame(Remedy{9999}));
+  EXPECT_EQ(error.code, Errc::kDenied);
+  EXPECT_EQ(error.text, "no");
+  EXPECT_EQ(error.hint, "");
+  EXPECT_EQ(error.remedy, Remedy::kNone);
+}
+
+}  // namespace
+}  // namespace ginnel::broker
