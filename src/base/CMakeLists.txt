@@ -16,6 +16,9 @@ ginnel_module(base
 # wording recompiles only this module.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS problems.cc)
 file(READ problems.cc table)
+string(REGEX MATCHALL "HealthCode::k[A-Za-z0-9]+" health_codes "${table}")
+list(TRANSFORM health_codes REPLACE "HealthCode::" "")
+list(JOIN health_codes ", " health_codes)
 string(REGEX MATCHALL "HINT\\(k[A-Za-z0-9]+, [0-9]+" hints "${table}")
 list(TRANSFORM hints REPLACE "HINT.(.+), (.+)" "\\1{\\2}")
 list(JOIN hints ", " hints)

@@ -1,5 +1,5 @@
-// The table of problems. To add a hint, add its entry here and use it: CMakeLists.txt derives the
-// constant from this file.
+// The table of problems. To add a health code or a hint, add its entry here and use it:
+// CMakeLists.txt derives the constant from this file.
 #include "base/problems.h"
 
 #include <ginnel/remedy.h>
@@ -7,8 +7,297 @@
 #include <algorithm>
 #include <array>
 
+#include "base/exit_code.h"
+#include "base/problem_ids.h"
+
 namespace ginnel {
 namespace {
+
+// --- Codes
+
+struct CodeEntry {
+  constexpr CodeEntry(Errc code, std::string_view text, int exit_status, std::string_view help = "")
+      : errc(code), name(text), exit(exit_status), explanation(help) {}
+  constexpr CodeEntry(HealthCode code, std::string_view text, Severity usual, std::string_view help)
+      : health(code), name(text), severity(usual), explanation(help) {}
+
+  std::optional<Errc> errc;
+  std::optional<HealthCode> health;
+  std::string_view name;
+  int exit = kExitFailed;
+  Severity severity = Severity::kWarning;
+  std::string_view explanation;
+};
+
+constexpr CodeEntry kCodes[] = {
+    // The errors of calls. `ginnel help` adds what hub_errors.cc says about a code.
+    {Errc::kUsage, "E_USAGE", kExitUsage,
+     "The command line is invalid or uses an unsupported feature. Nothing was done. See `ginnel "
+     "COMMAND --help` for examples."},
+    {Errc::kFile, "E_FILE", kExitUsage,
+     "A file or directory could not be read or written: it is missing, it is not a regular file, "
+     "or the disk is full. Check the path in the message."},
+    {Errc::kNotRunning, "E_NOT_RUNNING", kExitNotRunning,
+     "No daemon is listening on the control socket. Start it with `ginnel up` (after `ginnel join` "
+     "on a new host). If it uses another directory, set --dir or GINNEL_DIR."},
+    {Errc::kPermission, "E_PERMISSION", kExitPermission,
+     "Access to a file, socket or device was denied. Nothing was changed. Run the command as the "
+     "owner of the node's directory, or with sudo."},
+    {Errc::kTokenMalformed, "E_TOKEN_MALFORMED", kExitPermission,
+     "This is not a valid join token. Tokens start with ginnel1- and end with a checksum, so it "
+     "was probably truncated. Copy it again, or create a new one with `ginnel invite`."},
+    {Errc::kTokenInvalid, "E_TOKEN_INVALID", kExitPermission,
+     "The hub does not recognize this token. It belongs to another network, or the admin key that "
+     "signed it was removed. Create a new one with `ginnel invite`."},
+    {Errc::kTokenUsed, "E_TOKEN_USED", kExitPermission,
+     "This token has been used up by other nodes. Create a new one with `ginnel invite`, adding "
+     "--uses N to enroll several nodes."},
+    {Errc::kTokenExpired, "E_TOKEN_EXPIRED", kExitPermission,
+     "This token has expired. Create a new one with `ginnel invite`, adding --ttl for a longer "
+     "lifetime. If it was just issued, check the clocks on both machines."},
+    {Errc::kTokenRevoked, "E_TOKEN_REVOKED", kExitPermission,
+     "This token has been canceled. Ask an administrator for a new one."},
+    {Errc::kKeyUnreadable, "E_KEY_UNREADABLE", kExitPermission,
+     "A key file is corrupt or unreadable, or its passphrase is missing or wrong. Check the "
+     "ownership of the files in state/. If the key is lost, restore it from a backup, or join "
+     "again with a new Id."},
+    {Errc::kKeyFileMode, "E_KEY_FILE_MODE", kExitPermission,
+     "A secret file is readable by other users and may be compromised. Run chmod 600 on it, and "
+     "replace the key if it may have been read."},
+    {Errc::kSharedSecret, "E_SHARED_SECRET", kExitFailed,
+     "This network uses a shared secret, so individual nodes cannot be revoked. Generate a new "
+     "secret and distribute it to the nodes that should remain."},
+    {Errc::kSecretWeak, "E_SECRET_WEAK", kExitConfig,
+     "The secret is too easy to guess: it is empty, short, a word, or has too few distinct "
+     "characters. Use a random secret of at least 22 characters."},
+    {Errc::kUnknownPeer, "E_UNKNOWN_PEER", kExitNotFound,
+     "No peer has this name or Id, or the name is ambiguous. Run `ginnel peers` to list known "
+     "peers, and use the Id if several share a name."},
+    {Errc::kUnknownKey, "E_UNKNOWN_KEY", kExitNotFound,
+     "This member has no such key in the cluster's shared data. It was never written or has been "
+     "deleted. Run `ginnel metadata ls` to list keys."},
+    {Errc::kConflict, "E_CONFLICT", kExitFailed,
+     "The key has changed since it was read, so nothing was written. Read it again and retry."},
+    {Errc::kHubUnreachable, "E_HUB_UNREACHABLE", kExitUnreachable},
+    {Errc::kUnreachable, "E_UNREACHABLE", kExitUnreachable,
+     "The peer is known but currently unreachable, both directly and through a hub. Nothing was "
+     "sent. Run `ginnel why PEER` to see each attempt."},
+    {Errc::kNoSubscriber, "E_NO_SUBSCRIBER", kExitUnreachable,
+     "The peer is reachable, but no program there subscribes to this channel. Start one, such as "
+     "`ginnel sub CHANNEL --consume`, or increase --timeout to wait for it. From `pub`: no node "
+     "subscribes to the channel, or one has just stopped."},
+    {Errc::kTimeout, "E_TIMEOUT", kExitUnreachable,
+     "The operation timed out and may or may not have taken effect. A late message is still "
+     "delivered at most once. Increase --timeout, or run `ginnel why PEER`."},
+    {Errc::kConfigSyntax, "E_CONFIG_SYNTAX", kExitConfig,
+     "ginnel.toml has a syntax error at the line and column shown, often a missing quote or "
+     "bracket. Strings must be in double quotes."},
+    {Errc::kConfigKey, "E_CONFIG_KEY", kExitConfig,
+     "ginnel.toml contains a key or section that is unknown or not supported in this version. "
+     "Correct or remove it. Run `ginnel help config` to list all keys."},
+    {Errc::kConfigValue, "E_CONFIG_VALUE", kExitConfig,
+     "A value in ginnel.toml or the environment has the wrong type or is out of range. The message "
+     "shows what is expected."},
+    {Errc::kNoQuorum, "E_NO_QUORUM", kExitNoQuorum,
+     "There is no Master, usually because a majority of the voters is unreachable or has lost its "
+     "state. Traffic is not affected. `ginnel status` shows the cause."},
+    {Errc::kNotMaster, "E_NOT_MASTER", kExitNoQuorum,
+     "The Master changed, or a lock was lost because its lease was not renewed in time. Try again. "
+     "Writes made in the meantime are safe if the storage checks the fencing token."},
+    {Errc::kPortBusy, "E_PORT_BUSY", kExitFailed,
+     "The UDP port is in use by another program, named in the message if known. Stop it, or change "
+     "the port with `ginnel config set node.listen PORT`. A hub also needs the next port up."},
+    {Errc::kAddressInUse, "E_ADDRESS_IN_USE", kExitFailed,
+     "The overlay's IPv4 range is already in use on the interface shown, so the overlay is "
+     "IPv6-only on this host. Free up the range and restart the node, or create the network with a "
+     "different --cidr. For a route, it means that the range is reachable locally, so the route is "
+     "ignored."},
+    {Errc::kNameClash, "E_NAME_CLASH", kExitFailed,
+     "Two Ids claim the same name or overlay address. The first one seen keeps it. Rename the "
+     "other, or revoke the old one if it no longer exists. Likewise, if two networks on one host "
+     "share a short name, the first keeps it; the full name always works."},
+    {Errc::kNotAHub, "E_NOT_A_HUB", kExitFailed,
+     "This command needs a hub. Run `ginnel hubs` to list them."},
+    {Errc::kAlreadyRunning, "E_ALREADY_RUNNING", kExitFailed,
+     "A daemon is already running in this directory. Stop it with `ginnel down`, or choose another "
+     "directory with --dir."},
+    {Errc::kNameTaken, "E_NAME_TAKEN", kExitFailed,
+     "Another node or WireGuard client already has this name. Choose a different --name. A name "
+     "that the policy relies on needs a token from `ginnel invite --name`."},
+    {Errc::kWrongApp, "E_WRONG_APP", kExitFailed,
+     "The gossip cluster runs a different application protocol, which would misinterpret this "
+     "message. `event` and `query` require members started with --app serf or --app ginnel. "
+     "`metadata` requires --app ginnel."},
+    {Errc::kReplyFailed, "E_REPLY_FAILED", kExitFailed,
+     "The program handling the request failed. With `ginnel reply`, the code is the exit status of "
+     "its command, and the text is the end of its stderr."},
+    {Errc::kDenied, "E_DENIED", kExitFailed,
+     "The receiver does not allow this peer or file path. If an ACL is the cause, `ginnel why "
+     "PEER` and `ginnel policy test` identify it. From `join`, the message includes the hub's "
+     "reason. Administrative commands need an admin key on this node; see `ginnel admin ls`. From "
+     "`status`:"},
+    {Errc::kExists, "E_EXISTS", kExitFailed,
+     "The destination already exists with different content and was not overwritten."},
+    {Errc::kWrongNetwork, "E_WRONG_NETWORK", kExitPermission,
+     "The remote node has a certificate from a different network. Check that the token or hub list "
+     "belongs to the intended network."},
+    {Errc::kHubName, "E_HUB_NAME", kExitUnreachable},
+    {Errc::kClock, "E_CLOCK", kExitUnreachable},
+    {Errc::kHandshake, "E_HANDSHAKE", kExitUnreachable},
+    {Errc::kCertificate, "E_CERTIFICATE", kExitPermission},
+    {Errc::kRevoked, "E_REVOKED", kExitPermission},
+    {Errc::kDuplicateIdentity, "E_DUPLICATE_IDENTITY", kExitPermission},
+    {Errc::kVersion, "E_VERSION", kExitFailed},
+    {Errc::kNotServed, "E_NOT_SERVED", kExitUnreachable,
+     "The peer is not serving this port, or has no request handler for this channel."},
+    {Errc::kRefused, "E_REFUSED", kExitUnreachable,
+     "The peer serves this port but refused the connection: the target program is not running, "
+     "`serve --allow` excludes this node, or too many streams are open. From `req`: the responder "
+     "is overloaded and did not run the request."},
+    {Errc::kWouldBlock, "E_WOULD_BLOCK", kExitFailed,
+     "The send window is full because the peer is consuming messages too slowly. Nothing was lost. "
+     "Wait and send again."},
+    {Errc::kTooLarge, "E_TOO_LARGE", kExitFailed,
+     "The data exceeds a size limit: 16 MiB for a reliable message, 512 bytes for a shared key, or "
+     "1 MiB for a shared value."},
+    {Errc::kClosed, "E_CLOSED", kExitFailed,
+     "The node or channel was closed while the operation was in progress."},
+    {Errc::kCancelled, "E_CANCELLED", kExitFailed, "The operation was canceled or interrupted."},
+    {Errc::kNotJoined, "E_NOT_JOINED", kExitFailed,
+     "This directory has no node identity. Create a network with `ginnel init --hub`, or join one "
+     "with `ginnel join --token-file FILE`."},
+    {Errc::kNoTun, "E_NO_TUN", kExitFailed,
+     "A TUN device could not be created, so the node uses userspace networking: peers reach the "
+     "TCP ports in ports.serve, and local programs connect through proxy.listen or `ginnel nc`. If "
+     "that is enough, set tun.enable = \"no\". Otherwise run as root or grant CAP_NET_ADMIN, and "
+     "check that /dev/net/tun exists."},
+    {Errc::kLimit, "E_LIMIT", kExitFailed,
+     "A fixed limit was reached, such as the number of subscriptions. The message names the limit. "
+     "Release what is no longer needed, then try again."},
+    {Errc::kUnavailable, "E_UNAVAILABLE", kExitUnreachable,
+     "The key-value store is unreachable, stopped or missing, and the message says which. Nothing "
+     "was written, so the call can be repeated. `ginnel status` shows where the store is."},
+    {Errc::kOutcomeUnknown, "E_OUTCOME_UNKNOWN", kExitOutcomeUnknown,
+     "A write was sent to the key-value store, but its result did not arrive in time. It may have "
+     "been applied, or may still be. Repeating it is safe if it had --expected-revision or "
+     "--request-id."},
+    {Errc::kFenced, "E_FENCED", kExitFailed,
+     "The key was last written with a newer fencing token, so nothing was written. The lock has "
+     "passed to another holder. Acquire it again, and read the key again."},
+    {Errc::kInternal, "E_INTERNAL", kExitFailed,
+     "This is a bug in Ginnel. Please report it with the version and steps to reproduce."},
+
+    // Problems that no call returns.
+    {HealthCode::kCapability, "E_CAPABILITY", Severity::kWarning,
+     "Creating a TUN device requires CAP_NET_ADMIN; without it, only messaging works. Run as root, "
+     "grant the capability to the binary (setcap cap_net_admin+ep), or set AmbientCapabilities= in "
+     "the systemd unit."},
+    {HealthCode::kDisk, "E_DISK", Severity::kError,
+     "The disk holding the state directory or control socket is full, read-only or failing. The "
+     "node keeps running with its state in memory until the disk is writable. Until then, a hub "
+     "cannot enroll nodes, and commands fail if the control socket could not be created."},
+    {HealthCode::kHostChanged, "E_HOST_CHANGED", Severity::kError,
+     "Another program changed host settings that the node manages: the TUN device's addresses or "
+     "MTU, routes, firewall tables, or names in /etc/hosts or systemd-resolved. The node restores "
+     "them and reports it in `ginnel events`. The check fails while it cannot, or while nft hangs. "
+     "If another program keeps interfering, configure it to ignore Ginnel's device and DNS "
+     "settings."},
+    {HealthCode::kNames, "E_NAMES", Severity::kWarning,
+     "Programs on this host cannot resolve the network's names. The node looks up its own name and "
+     "those of the policy, as `getent ahosts` would, and queries the resolvers of split domains. "
+     "Usually /etc/hosts is not writable or has another entry for the name, /etc/nsswitch.conf or "
+     "/etc/resolv.conf bypasses Ginnel, or a resolver is down."},
+    {HealthCode::kExpiresSoon, "E_EXPIRES_SOON", Severity::kWarning,
+     "A certificate expires within 14 days, usually because its node has been offline for weeks. "
+     "The node renews it as soon as it reaches a hub. `ginnel nodes` shows the dates, `ginnel "
+     "nodes readmit NAME` renews the certificate of an offline node, even after it has expired, "
+     "and `ginnel revoke --retire NAME` removes a node that is gone."},
+    {HealthCode::kUnreadable, "E_UNREADABLE", Severity::kError,
+     "An admin has signed a record that this release cannot read. Unless it is optional, it may "
+     "take access away, so the node denies all traffic. Upgrade the node. If the key was stolen, "
+     "`ginnel admin remove` voids the record on all nodes. In an emergency, add [[allow]] rules to "
+     "ginnel.toml, set network.ignore_unreadable to the override code in the message, and run "
+     "`ginnel config reload`. The node then applies those rules, and the last policy that it can "
+     "read."},
+    {HealthCode::kLevel, "E_LEVEL", Severity::kWarning,
+     "Every node has been upgraded, but the network still uses the formats of the previous "
+     "release. Once you no longer need to roll back, run `ginnel level --raise` on a node with an "
+     "admin key. Some features and security fixes take full effect only then."},
+    {HealthCode::kNoNewcomers, "E_NO_NEWCOMERS", Severity::kWarning,
+     "This hub could not enroll a node that had a valid token: the address range is exhausted, the "
+     "node limit is reached, or the hub's own certificate is not valid. List nodes with `ginnel "
+     "nodes`, and free an unused name and address with `ginnel revoke NAME`. The name of a revoked "
+     "node needs a token from `ginnel invite --name NAME`. The rejected token remains valid."},
+    {HealthCode::kThrottled, "E_THROTTLED", Severity::kWarning,
+     "The named member or address has kept causing more control work than its budget allows, so "
+     "this node delays or drops its requests. Other nodes are served as usual. Look for a program "
+     "there that restarts, takes locks or changes its subscriptions in a loop. If it is hostile, "
+     "run `ginnel revoke NAME`, or block the address."},
+    {HealthCode::kRpFilter, "E_RP_FILTER", Severity::kWarning,
+     "Strict reverse path filtering (RFC 3704) drops packets that arrive on a different interface "
+     "than replies would use, which prevents failover between uplinks. `ginnel doctor --fix` sets "
+     "net.ipv4.conf.all.rp_filter to 2 (loose) until reboot. Use /etc/sysctl.d to make it "
+     "permanent."},
+    {HealthCode::kForwarding, "E_FORWARDING", Severity::kWarning,
+     "The kernel does not handle packets as the routes require: a firewall drops forwarded "
+     "packets, another program's routing rule takes precedence, or nftables is unavailable. "
+     "`ginnel status` shows the cause and how to fix it."},
+    {HealthCode::kNoRouter, "E_NO_ROUTER", Severity::kError,
+     "A subnet route or exit node has no working router: all are offline or blocked, or none "
+     "advertises what the policy assigns. A hub checks every assigned route, and warns when a peer "
+     "lacks another. See `ginnel route ls`."},
+    {HealthCode::kNoGateway, "E_NO_GATEWAY", Severity::kError,
+     "The gateway of some WireGuard clients is offline or no longer a member, so they cannot reach "
+     "the network. Hubs report this. Start the gateway, export the clients with another one, or "
+     "revoke them. See `ginnel nodes`."},
+    {HealthCode::kUdpBuffers, "E_UDP_BUFFERS", Severity::kWarning,
+     "The system limit on socket receive buffers is low, so packet bursts may be dropped. `ginnel "
+     "doctor --fix` raises net.core.rmem_max and wmem_max until reboot. Use /etc/sysctl.d to make "
+     "it permanent."},
+    {HealthCode::kHostsReadOnly, "E_HOSTS_READ_ONLY", Severity::kWarning,
+     "Without systemd-resolved, peer names are published in /etc/hosts, which is not writable. "
+     "Make it writable, or set dns.names = \"off\" and use addresses."},
+    {HealthCode::kLeftovers, "E_LEFTOVERS", Severity::kWarning,
+     "A killed node left entries in /etc/hosts that may now point to the wrong host. Running "
+     "`ginnel up`, `down`, `leave` or `doctor --fix` as root removes them."},
+    {HealthCode::kUplink, "E_UPLINK", Severity::kWarning,
+     "An interface with a default route reaches no hub, or the only ones left must not be used. "
+     "`ginnel status` lists the uplinks. A backup that blocks UDP is reported too: it still takes "
+     "over through TCP, but only after about ten seconds."},
+    {HealthCode::kHubPublic, "E_HUB_PUBLIC", Severity::kWarning,
+     "hub.public does not appear to reach this hub: most nodes use another address, or it is not "
+     "local and does not respond. Nodes with new tokens may fail to join. If it is unset, the hub "
+     "cannot issue tokens. Set it to this host's public address and port. Behind a NAT, it can be "
+     "checked only while a node outside is connected."},
+    {HealthCode::kWitness, "E_WITNESS", Severity::kWarning,
+     "The hubs elect a Master, which coordinates work that must run only once. With two hubs, the "
+     "second cannot distinguish a failed Master from a partition, so it does not take over. Run "
+     "`ginnel hub promote PEER` to give an always-on peer a tiebreaking vote; then either hub can "
+     "fail."},
+    {HealthCode::kHubKeys, "E_HUB_KEYS", Severity::kWarning,
+     "`ginnel init` leaves the root key and an admin key on the first hub, which needs neither. To "
+     "make a break-in there recoverable, run `ginnel admin move-root FILE` on the hub and take "
+     "FILE offline. On a trusted node, run `ginnel admin add --request` and `ginnel admin remove "
+     "HUB --keep-all --request`, and sign and import each request as `ginnel admin add --help` "
+     "shows."},
+    {HealthCode::kMtuBlackHole, "E_MTU_BLACK_HOLE", Severity::kWarning,
+     "Large packets to a hub are silently dropped, usually because a firewall blocks ICMP. Ginnel "
+     "discovers the path MTU itself, but other programs may stall. Allow ICMP \"fragmentation "
+     "needed\" (IPv6: \"packet too big\"), or lower the MTU of the outgoing interface."},
+};
+
+// Returns null if there is none.
+const CodeEntry* find_code(const auto& key, auto member) {
+  const auto* entry = std::ranges::find(kCodes, key, member);
+  return entry == std::end(kCodes) ? nullptr : entry;
+}
+
+const CodeEntry& errc_entry(Errc code) {
+  const CodeEntry* entry = find_code(std::optional(code), &CodeEntry::errc);
+  return entry ? *entry : *find_code(std::optional(Errc::kInternal), &CodeEntry::errc);
+}
+
+// --- Hints
 
 // Turns "kListHubs" into "list_hubs". A name that does not fit in ginnel_error does not compile.
 struct HintName {
@@ -494,6 +783,37 @@ std::string fill_in(std::string_view wording, const std::vector<std::string>& ar
 }
 
 }  // namespace
+
+std::string_view code_name(Errc code) { return errc_entry(code).name; }
+int exit_code(Errc code) { return errc_entry(code).exit; }
+
+std::string_view severity_name(Severity severity) {
+  return severity == Severity::kOk ? "ok" : severity == Severity::kWarning ? "warning" : "error";
+}
+
+ProblemCode::ProblemCode(HealthCode code)
+    : name_(find_code(std::optional(code), &CodeEntry::health)->name) {}
+
+std::optional<Errc> ProblemCode::errc() const {
+  const CodeEntry* entry = find_code(name_, &CodeEntry::name);
+  return entry ? entry->errc : std::nullopt;
+}
+
+Severity ProblemCode::severity() const {
+  const CodeEntry* entry = find_code(name_, &CodeEntry::name);
+  return entry ? entry->severity : Severity::kWarning;
+}
+
+std::string_view ProblemCode::explanation() const {
+  const CodeEntry* entry = find_code(name_, &CodeEntry::name);
+  return entry ? entry->explanation : "";
+}
+
+std::vector<std::string_view> problem_code_names() {
+  std::vector<std::string_view> out;
+  for (const CodeEntry& entry : kCodes) out.push_back(entry.name);
+  return out;
+}
 
 std::string_view hint_name(Remedy hint) { return hint_entry(hint).name.view(); }
 

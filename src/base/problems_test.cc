@@ -4,11 +4,28 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <set>
 
 #include "base/problem_ids.h"
 
 namespace ginnel {
 namespace {
+
+TEST(ProblemCodes, EachHasItsOwnName) {
+  const std::vector<std::string_view> names = problem_code_names();
+  EXPECT_EQ(std::set(names.begin(), names.end()).size(), names.size());
+  EXPECT_EQ(ProblemCode("E_NO_ROUTER"), HealthCode::kNoRouter);
+  EXPECT_EQ(ProblemCode("E_NO_QUORUM").errc(), Errc::kNoQuorum);
+  EXPECT_EQ(ProblemCode(HealthCode::kNoRouter).errc(), std::nullopt);
+}
+
+TEST(ProblemCodes, ACodeOfALaterReleaseKeepsItsName) {
+  const ProblemCode later("E_LATER");
+  EXPECT_EQ(later.name(), "E_LATER");
+  EXPECT_NE(later, ProblemCode("E_STILL_LATER"));
+  EXPECT_EQ(later.errc(), std::nullopt);
+  EXPECT_EQ(later.explanation(), "");
+}
 
 constexpr Remedy kLaterHint{9999};
 

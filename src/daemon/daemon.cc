@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/problems.h"
+#include "base/problem_ids.h"
 #include "config/ports.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/node_web_ui.h"
@@ -36,7 +36,6 @@ constexpr std::string_view kDeviceState = "device";
 
 NodeEvents::Time event_time() { return std::chrono::system_clock::now(); }
 
-constexpr const char* kHostChanged = "E_HOST_CHANGED";
 // Lets another program finish editing /etc/hosts or restarting systemd-resolved.
 constexpr Nanoseconds kNamesRepairDelay = 200ms;
 // A pass that takes longer is reported as a problem.
@@ -359,7 +358,8 @@ void Daemon::open_routes() {
 // again.
 void Daemon::on_tun_deleted() {
   if (!tun_ || exit_) return;
-  spdlog::warn("restarting, because the TUN device was deleted [{}]", kHostChanged);
+  spdlog::warn("restarting, because the TUN device was deleted [{}]",
+               ProblemCode(HealthCode::kHostChanged).name());
   leave();
   exit_ = Exit::kRestart;
 }
@@ -591,7 +591,7 @@ void Daemon::after_checking_names(const Reconciler::Task& task,
 }
 
 void Daemon::report_host_change(const std::string& text) {
-  spdlog::warn("{} [{}]", text, kHostChanged);
+  spdlog::warn("{} [{}]", text, ProblemCode(HealthCode::kHostChanged).name());
   emit(NodeEvents::plain("host_changed", text, event_time()));
 }
 
@@ -645,7 +645,7 @@ void Daemon::publish_name(const Id& peer) {
 }
 
 void Daemon::log(const node::Notice& notice) {
-  const std::string code = notice.code.empty() ? "" : " [" + notice.code + "]";
+  const std::string code = notice.code.empty() ? "" : " [" + notice.code.name() + "]";
   switch (notice.level) {
     case node::Notice::Level::kInfo: spdlog::info("{}{}", notice.text, code); break;
     case node::Notice::Level::kWarning: spdlog::warn("{}{}", notice.text, code); break;
@@ -667,12 +667,12 @@ void Daemon::add_route_problems(DaemonInfo& info) const {
   for (const auto& [range, error] : routes_->blocked()) blocked.insert(range);
   const std::string own_subject = router_subject({node().self().name}, blocked);
   for (const auto& [range, error] : routes_->blocked())
-    out.push_back(health_warning("E_FORWARDING", error, own_subject));
+    out.push_back(health_problem(HealthCode::kForwarding, error, own_subject));
   for (const auto& [range, error] : info.broken_routes)
-    out.push_back(health_warning("E_FORWARDING", error, route_coverage_.subject_for(range)));
-  if (const auto error = routes_->missing_exit())
     out.push_back(
-        health_warning(code_name(error->code), *error, route_coverage_.subject_for(kAllIpv4)));
+        health_problem(HealthCode::kForwarding, error, route_coverage_.subject_for(range)));
+  if (const auto error = routes_->missing_exit())
+    out.push_back(health_problem(error->code, *error, route_coverage_.subject_for(kAllIpv4)));
 }
 
 // An office's resolver is not at fault if the route to it has failed.
@@ -682,13 +682,13 @@ void Daemon::add_resolver_problems(DaemonInfo& info) const {
   };
   for (const ResolverProblem& problem : overlay_dns_.split_problems()) {
     info.shared_problems.push_back(
-        health_warning(code_name(problem.error.code), problem.error, outage_for(problem)));
+        health_problem(problem.error.code, problem.error, outage_for(problem)));
   }
   const auto silent = overlay_dns_.silent_resolver();
   if (!silent) return;
   std::string subject = outage_for(*silent);
   if (subject.empty() && silent->resolver) subject = "resolver " + silent->resolver->text();
-  info.shared_problems.push_back(health_warning("E_NAMES", silent->error, subject));
+  info.shared_problems.push_back(health_problem(HealthCode::kNames, silent->error, subject));
 }
 
 DaemonInfo Daemon::status_info(Nanoseconds delay) const {
@@ -712,7 +712,7 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   add_resolver_problems(out);
   if (out.tun && overlay_dns_.failure()) out.route_problems.push_back(*overlay_dns_.failure());
   for (const std::string& problem : host_problems())
-    out.warnings.push_back({node::Notice::Level::kError, kHostChanged, problem});
+    out.warnings.push_back({node::Notice::Level::kError, HealthCode::kHostChanged, problem});
   if (web_ui_) web_ui_->describe(out);
   out.mtu = tun_mtu(config());
   return out;

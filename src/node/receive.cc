@@ -398,7 +398,7 @@ void Node::drop_unauthorized(Instant now, Session& session, std::string_view typ
   state_.out.count_drop(session.is_ready() ? DropReason::kUnauthorized : DropReason::kNotReady);
   if (!session.is_ready() || !session.id || type_name.empty()) return;
   state_.out.warn_rate_limited(
-      now, session.next_notice, "",
+      now, session.next_notice, {},
       session.id->text() + " sent " + std::string(type_name) + " without authorization; ignored");
 }
 

@@ -49,8 +49,9 @@ void NodeLog::deliver(LogLevel level, const std::string& text) {
 void NodeLog::handle(const node::Node& core, Instant now, const node::Event& event) {
   if (const auto* notice = std::get_if<node::Notice>(&event)) {
     const std::string hint = library_hint(notice->remedy, notice->remedy_arguments);
-    write(to_log_level(notice->level), notice->text + (hint.empty() ? "" : "; " + hint) +
-                                           (notice->code.empty() ? "" : " [" + notice->code + "]"));
+    write(to_log_level(notice->level),
+          notice->text + (hint.empty() ? "" : "; " + hint) +
+              (notice->code.empty() ? "" : " [" + notice->code.name() + "]"));
   } else if (const auto* changed = std::get_if<node::HubChanged>(&event)) {
     const auto hub = core.status().peer_info(now, changed->hub);
     const std::string name = hub ? hub->name : changed->hub.text();

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "base/hub_errors.h"
+#include "base/problem_ids.h"
 #include "cli/as_owner.h"
 #include "cli/daemon.h"
 #include "cli/diagnostics/doctor.h"
@@ -26,14 +27,10 @@ std::optional<doc::Status> running_status(const Context& context, const Argument
   return *std::move(status);
 }
 
-// Returns `code` with static lifetime, or an empty view if it is not a known health code.
-std::string_view intern_code(const std::string& code) {
-  const auto known = doc::errc_from_name(code);
-  if (known && (known == Errc::kNoQuorum || find_hub_error(*known) != nullptr))
-    return code_name(*known);
-  const auto checks = check_codes();
-  const auto found = std::ranges::find(checks, code);
-  return found == checks.end() ? std::string_view() : *found;
+bool is_listed_by_doctor(const ProblemCode& code) {
+  const std::optional<Errc> errc = code.errc();
+  if (errc) return errc == Errc::kNoQuorum || find_hub_error(*errc) != nullptr;
+  return !code.explanation().empty();
 }
 
 diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
@@ -50,13 +47,9 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
     if (uplink.selected) out.selected_uplink = uplink.name;
   }
   for (const doc::Problem& entry : status->health) {
-    if (entry.code == "E_WITNESS") out.lacks_witness = true;
-    const std::string_view code = intern_code(entry.code);
-    if (code.empty()) continue;
-    const bool is_warning = entry.severity == "warning";
-    const auto severity =
-        is_warning ? diagnostics::Severity::kWarning : diagnostics::Severity::kError;
-    out.problems.push_back({code, severity, entry.text, entry.fix});
+    if (entry.code == HealthCode::kWitness) out.lacks_witness = true;
+    if (is_listed_by_doctor(entry.code))
+      out.problems.push_back({entry.code, entry.severity, entry.text, entry.fix});
   }
   return out;
 }
@@ -77,7 +70,7 @@ doc::Object diagnosis_json(const diagnostics::Diagnosis& found, bool with_fixes)
   std::vector<doc::Object> checks;
   for (const diagnostics::Check& check : found.checks) {
     checks.push_back({{"code", check.code},
-                      {"severity", severity_name(check.severity)},
+                      {"severity", check.severity},
                       {"text", check.text},
                       {"fix", doc::or_null(check.fix)}});
   }
@@ -98,7 +91,7 @@ Outcome run_doctor(Context& context, const Arguments& arguments) {
   print_result(context, arguments, diagnosis_json(found, fix),
                render_checks(found, style_of(context)));
   const bool healthy = std::ranges::all_of(found.checks, [](const diagnostics::Check& check) {
-    return check.severity == diagnostics::Severity::kOk;
+    return check.severity == Severity::kOk;
   });
   return healthy ? kExitOk : kExitDegraded;
 }

@@ -339,8 +339,7 @@ void print_running(Context& context, const Arguments& arguments, bool started) {
   if (!status) return;
   // Omit hub connection errors, because the hubs have not had time to respond yet.
   std::erase_if(status->health, [](const doc::Problem& problem) {
-    return problem.code == code_name(Errc::kHubUnreachable) ||
-           problem.code == code_name(Errc::kHandshake);
+    return problem.code == Errc::kHubUnreachable || problem.code == Errc::kHandshake;
   });
   const doc::Self& self = status->self;
   context.err << "Node " << self.name;

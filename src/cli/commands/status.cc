@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/peer_spec.h"
+#include "base/problems.h"
 #include "cli/daemon.h"
 #include "cli/known_peers.h"
 #include "cli/paging.h"
@@ -34,9 +35,8 @@ Outcome run_or_watch(Context& context, const Arguments& arguments,
 bool is_degraded(const doc::Status& status) {
   // A node that is still connecting has no health problem, but is not usable either.
   if (!status.hubs.empty() && !status.has_online_hub()) return true;
-  return std::ranges::any_of(status.health, [](const doc::Problem& entry) {
-    return entry.severity == "warning" || entry.severity == "error";
-  });
+  return std::ranges::any_of(
+      status.health, [](const doc::Problem& entry) { return entry.severity != Severity::kOk; });
 }
 
 // For --json, which also passes on the keys that this version does not know.

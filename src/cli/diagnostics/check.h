@@ -1,27 +1,21 @@
 // The result of one `ginnel doctor` check.
 #pragma once
-#include <cstdint>
 #include <string>
-#include <string_view>
+
+#include "base/problems.h"
 
 namespace ginnel::diagnostics {
 
-enum class Severity : std::uint8_t { kOk, kWarning, kError };
-
-constexpr std::string_view severity_name(Severity severity) {
-  switch (severity) {
-    case Severity::kOk: return "ok";
-    case Severity::kWarning: return "warning";
-    case Severity::kError: break;
-  }
-  return "error";
-}
-
 struct Check {
-  std::string_view code;  // identifies the check; see `ginnel help CODE`
+  ProblemCode code;  // identifies the check; see `ginnel help CODE`
   Severity severity = Severity::kOk;
   std::string text;
   std::string fix;  // empty if no action is needed
 };
+
+// A check that has failed with the severity of its code.
+inline Check failed_check(const ProblemCode& code, std::string text, std::string fix) {
+  return {code, code.severity(), std::move(text), std::move(fix)};
+}
 
 }  // namespace ginnel::diagnostics

@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::int64_t kMebibyte = 1 << 20;
 
-Check ok(std::string_view code, std::string text) {
+Check ok(const ProblemCode& code, std::string text) {
   return {code, Severity::kOk, std::move(text), ""};
 }
 
@@ -56,7 +56,7 @@ bool is_behind_nat(const HostFacts& host) {
 }  // namespace
 
 Check check_config(const NodeFacts& node) {
-  constexpr std::string_view kCode = "E_CONFIG_VALUE";
+  constexpr auto kCode = Errc::kConfigValue;
   if (!node.config_error) return ok(kCode, "ginnel.toml is valid");
   return {kCode, Severity::kError, first_line(node.config_error->text),
           command_hint(*node.config_error).empty() ? "ginnel config check"
@@ -65,7 +65,7 @@ Check check_config(const NodeFacts& node) {
 
 // Running doctor before joining a network is not an error.
 Check check_identity(const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_NOT_JOINED";
+  constexpr auto kCode = Errc::kNotJoined;
   if (daemon) return ok(kCode, "the daemon is running");
   if (node.identity_error) {
     return {kCode, Severity::kError, node.identity_error->text,
@@ -77,7 +77,7 @@ Check check_identity(const NodeFacts& node, const Daemon& daemon) {
 }
 
 Check check_files(const NodeFacts& node) {
-  constexpr std::string_view kCode = "E_KEY_FILE_MODE";
+  constexpr auto kCode = Errc::kKeyFileMode;
   if (node.insecure_files.empty()) return ok(kCode, "the state directory is private");
   std::vector<std::string> paths;
   for (const InsecureFile& file : node.insecure_files) paths.push_back(file.path.string());
@@ -86,7 +86,7 @@ Check check_files(const NodeFacts& node) {
 }
 
 Check check_tun(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_NO_TUN";
+  constexpr auto kCode = Errc::kNoTun;
   if (!wants_tun(node)) return ok(kCode, "TUN device is disabled (tun.enable = \"no\")");
   if (has_tun(daemon)) return ok(kCode, "TUN device is up");
   if (host.tun_error) {
@@ -100,7 +100,7 @@ Check check_tun(const HostFacts& host, const NodeFacts& node, const Daemon& daem
 }
 
 Check check_capability(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_CAPABILITY";
+  constexpr auto kCode = HealthCode::kCapability;
   if (has_tun(daemon)) return ok(kCode, "the daemon has the required capabilities");
   if (!wants_tun(node)) return ok(kCode, "no capabilities are required without a TUN device");
   if (host.net_admin) return ok(kCode, "CAP_NET_ADMIN is available");
@@ -113,13 +113,13 @@ Check check_capability(const HostFacts& host, const NodeFacts& node, const Daemo
 
 // add_daemon_problems() reports what the daemon cannot restore.
 Check check_host_changes(const Daemon& daemon) {
-  return ok("E_HOST_CHANGED", daemon
-                                  ? "host configuration is intact"
-                                  : "host configuration: not checked (the daemon is not running)");
+  return ok(HealthCode::kHostChanged,
+            daemon ? "host configuration is intact"
+                   : "host configuration: not checked (the daemon is not running)");
 }
 
 Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_ADDRESS_IN_USE";
+  constexpr auto kCode = Errc::kAddressInUse;
   if (!wants_tun(node)) return ok(kCode, "overlay range: not checked (no TUN device)");
   if (!node.cidr && daemon) return ok(kCode, "overlay range: not checked (no stored enrollment)");
   if (!node.cidr) return ok(kCode, "overlay range: not checked (not joined)");
@@ -146,7 +146,7 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
 
 // The kernel uses the larger value of "all" and of the interface (ip-sysctl, rp_filter).
 Check check_reverse_path(const HostFacts& host) {
-  constexpr std::string_view kCode = "E_RP_FILTER";
+  constexpr auto kCode = HealthCode::kRpFilter;
   int all = 0;
   std::vector<std::string> strict;
   for (const ReversePathFilter& filter : host.filters) {
@@ -159,24 +159,23 @@ Check check_reverse_path(const HostFacts& host) {
   if (strict.empty()) return ok(kCode, "rp_filter is off or loose");
   std::vector<std::string> standby = host.asymmetric_uplinks;
   std::erase_if(standby, [&](const auto& name) { return std::ranges::count(strict, name) == 0; });
-  return {
-      kCode, Severity::kWarning,
+  return failed_check(
+      kCode,
       "rp_filter is strict on " + join_text(strict, ", ") +
           ": asymmetrically routed packets are dropped" +
           (standby.empty() ? ""
                            : ", which prevents failover to the uplink " + join_text(standby, ", ")),
-      "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2"};
+      "ginnel doctor --fix, or sysctl -w net.ipv4.conf.all.rp_filter=2");
 }
 
 // The daemon probes the kernel, and add_daemon_problems() reports what it finds.
 Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_FORWARDING";
+  constexpr auto kCode = HealthCode::kForwarding;
   if (const auto& foreign = node.foreign_kill_switch)
-    return {kCode, Severity::kWarning, foreign->text, command_hint(*foreign)};
+    return failed_check(kCode, foreign->text, command_hint(*foreign));
   if (node.kill_switch_blocks) {
-    return {kCode, Severity::kWarning,
-            "the kill switch blocks internet access while the tunnel is down",
-            "ginnel up, or ginnel down --unblock"};
+    return failed_check(kCode, "the kill switch blocks internet access while the tunnel is down",
+                        "ginnel up, or ginnel down --unblock");
   }
   if (!daemon) return ok(kCode, "forwarding: not checked (the daemon is not running)");
   if (daemon->tun) return ok(kCode, "the kernel routes and forwards packets as configured");
@@ -190,18 +189,18 @@ Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
 }
 
 Check check_buffers(const HostFacts& host) {
-  constexpr std::string_view kCode = "E_UDP_BUFFERS";
+  constexpr auto kCode = HealthCode::kUdpBuffers;
   if (!host.rmem_max) return ok(kCode, "net.core.rmem_max: not checked (unreadable)");
   const std::string found = "net.core.rmem_max is " + size_text(*host.rmem_max);
   if (*host.rmem_max >= kRecommendedRmemMax) return ok(kCode, found);
-  return {kCode, Severity::kWarning, found + ": packet bursts may be dropped",
-          "ginnel doctor --fix, or sysctl -w net.core.rmem_max=" +
-              std::to_string(io::kSocketBufferBytes)};
+  return failed_check(kCode, found + ": packet bursts may be dropped",
+                      "ginnel doctor --fix, or sysctl -w net.core.rmem_max=" +
+                          std::to_string(io::kSocketBufferBytes));
 }
 
 Check check_port(const NodeFacts& node, const Daemon& daemon,
                  const std::optional<Error>& bind_error) {
-  constexpr std::string_view kCode = "E_PORT_BUSY";
+  constexpr auto kCode = Errc::kPortBusy;
   // Only give a hint about port forwarding, because this host cannot check the router.
   const auto forwarding = config::port_forwarding_hint(node.config);
   const std::string suffix = forwarding ? "; " + *forwarding : "";
@@ -213,7 +212,7 @@ Check check_port(const NodeFacts& node, const Daemon& daemon,
 }
 
 Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_HOSTS_READ_ONLY";
+  constexpr auto kCode = HealthCode::kHostsReadOnly;
   if (!node.config.dns.names) return ok(kCode, "peer names are disabled (dns.names = \"off\")");
   const bool tun = has_tun(daemon) || (wants_tun(node) && !host.tun_error);
   if (!tun) return ok(kCode, "peer names are not published without a TUN device");
@@ -223,10 +222,11 @@ Check check_hosts_file(const HostFacts& host, const NodeFacts& node, const Daemo
               "need systemd-resolved");
   }
   if (host.hosts_error.empty()) return ok(kCode, "/etc/hosts is writable");
-  return {kCode, Severity::kWarning,
-          "/etc/hosts is not writable (" + host.hosts_error +
-              "): peer names will not resolve without systemd-resolved",
-          "make it writable (mount -o remount,rw or chattr -i), or set dns.names = \"off\""};
+  return failed_check(
+      kCode,
+      "/etc/hosts is not writable (" + host.hosts_error +
+          "): peer names will not resolve without systemd-resolved",
+      "make it writable (mount -o remount,rw or chattr -i), or set dns.names = \"off\"");
 }
 
 // Returns true if the same hub responds to UDP on another endpoint.
@@ -237,7 +237,7 @@ static bool is_unused_alternative(const SurveyedHub& hub, const Survey& survey) 
 }
 
 Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& survey) {
-  constexpr std::string_view kCode = "E_HUB_UNREACHABLE";
+  constexpr auto kCode = Errc::kHubUnreachable;
   if (survey.error)
     return {kCode, Severity::kError, survey.error->text, command_hint(*survey.error)};
   if (node.hubs.empty()) {
@@ -290,7 +290,7 @@ Check check_hubs(const NodeFacts& node, const Daemon& daemon, const Survey& surv
 }
 
 Check check_hub_names(const Survey& survey) {
-  constexpr std::string_view kCode = "E_HUB_NAME";
+  constexpr auto kCode = Errc::kHubName;
   if (survey.unresolved.empty()) return ok(kCode, "all hub names resolve");
   const Error error = make_hub_error(Errc::kHubName, join_text(survey.unresolved, ", "));
   return {kCode, Severity::kError, error.text, command_hint(error)};
@@ -298,19 +298,20 @@ Check check_hub_names(const Survey& survey) {
 
 Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& daemon,
                    const Survey& survey, bool hub_responds) {
-  constexpr std::string_view kCode = "E_HUB_PUBLIC";
+  constexpr auto kCode = HealthCode::kHubPublic;
   if (!node.config.hub) return ok(kCode, "public address: not checked (not a hub)");
   const auto& configured = node.config.hub->public_addresses;
   if (config::is_missing_public_address(node.config)) {
     const Error warning = config::missing_public_address_error();
-    return {kCode, Severity::kWarning, warning.text, command_hint(warning)};
+    return failed_check(kCode, warning.text, command_hint(warning));
   }
   if (configured.empty())
     return ok(kCode, "hub.public is not set; peers use the address in their own configuration");
   const std::string text = config::format_hub_address(configured.front());
   if (node.public_endpoints.empty()) {
-    return {kCode, Severity::kWarning, "this hub is unreachable: " + text + " does not resolve",
-            "point that DNS name at this host, or run `ginnel config set hub.public HOST:PORT`"};
+    return failed_check(
+        kCode, "this hub is unreachable: " + text + " does not resolve",
+        "point that DNS name at this host, or run `ginnel config set hub.public HOST:PORT`");
   }
   if (daemon && daemon->reached_at)
     return ok(kCode, "nodes reach this hub at " + *daemon->reached_at);
@@ -336,24 +337,24 @@ Check check_public(const HostFacts& host, const NodeFacts& node, const Daemon& d
   if (seen.empty() && is_behind_nat(host) &&
       stun::is_public_v4(node.public_endpoints.front().address))
     return ok(kCode, text + ": not checked (no node outside this host's NAT is connected)");
-  return {
-      kCode, Severity::kWarning,
+  return failed_check(
+      kCode,
       "new tokens point to " + text + ", which is not a local address and does not respond" + seen,
       "ginnel config set hub.public ADDR:PORT with this host's public address, then restart the "
-      "node and issue new tokens"};
+      "node and issue new tokens");
 }
 
 Check check_witness(const NodeFacts& node, const Daemon& daemon) {
-  constexpr std::string_view kCode = "E_WITNESS";
+  constexpr auto kCode = HealthCode::kWitness;
   if (!node.hub) return ok(kCode, "witness: not checked (not a hub)");
   if (!daemon) return ok(kCode, "witness: not checked (the daemon is not running)");
   if (!daemon->lacks_witness) return ok(kCode, "no additional witness is needed");
   const Error warning = make_no_witness_error();
-  return {kCode, Severity::kWarning, warning.text, command_hint(warning)};
+  return failed_check(kCode, warning.text, command_hint(warning));
 }
 
 Check check_clock(const Survey& survey) {
-  constexpr std::string_view kCode = "E_CLOCK";
+  constexpr auto kCode = Errc::kClock;
   const auto ahead = survey.clock_offset();
   if (!ahead) return ok(kCode, "clock skew: not checked (needs a reachable remote hub)");
   const Nanoseconds skew = std::chrono::abs(*ahead);
@@ -366,7 +367,7 @@ Check check_clock(const Survey& survey) {
 }
 
 Check check_path_mtu(const Survey& survey) {
-  constexpr std::string_view kCode = "E_MTU_BLACK_HOLE";
+  constexpr auto kCode = HealthCode::kMtuBlackHole;
   if (!survey.any_response())
     return ok(kCode, "path MTU: not checked (needs a reachable remote hub)");
   std::size_t min_mtu = SIZE_MAX;
@@ -378,11 +379,11 @@ Check check_path_mtu(const Survey& survey) {
     constexpr std::size_t kIpv6MinMtu = 1280;
     const std::string lower_mtu_hint =
         ", or set the MTU of the outgoing interface to " + std::to_string(result.mtu_bytes);
-    return {kCode, Severity::kWarning,
-            "packets above " + std::to_string(result.mtu_bytes) + " bytes sent to " +
-                hub_label(hub) + " are silently dropped",
-            "allow ICMP \"fragmentation needed\" along the path" +
-                (result.mtu_bytes >= kIpv6MinMtu ? lower_mtu_hint : "")};
+    return failed_check(kCode,
+                        "packets above " + std::to_string(result.mtu_bytes) + " bytes sent to " +
+                            hub_label(hub) + " are silently dropped",
+                        "allow ICMP \"fragmentation needed\" along the path" +
+                            (result.mtu_bytes >= kIpv6MinMtu ? lower_mtu_hint : ""));
   }
   return ok(kCode, "path MTU to the hubs is " + std::to_string(min_mtu) + " bytes");
 }
@@ -400,16 +401,16 @@ void add_daemon_problems(const Daemon& daemon, std::vector<Check>& checks) {
 }
 
 Check check_hub_keys(const NodeFacts& node) {
-  constexpr std::string_view kCode = "E_HUB_KEYS";
+  constexpr auto kCode = HealthCode::kHubKeys;
   const std::string held = node.keys.text();
   if (!node.hub || held.empty())
     return {kCode, Severity::kOk,
             "this node holds " + (held.empty() ? "no root or admin key" : held), ""};
-  return {kCode, Severity::kWarning,
-          "this hub holds " + held + ", so whoever breaks into it controls the network",
-          node.keys.root
-              ? "ginnel admin move-root FILE; see `ginnel help E_HUB_KEYS`"
-              : "on another node: ginnel admin add, then ginnel admin remove NAME --keep-all"};
+  return failed_check(
+      kCode, "this hub holds " + held + ", so whoever breaks into it controls the network",
+      node.keys.root
+          ? "ginnel admin move-root FILE; see `ginnel help E_HUB_KEYS`"
+          : "on another node: ginnel admin add, then ginnel admin remove NAME --keep-all");
 }
 
 }  // namespace ginnel::diagnostics

@@ -1,4 +1,5 @@
 #include "cli/diagnostics/checks.h"
+#include "base/problem_ids.h"
 #include "config/values.h"
 
 #include <gmock/gmock.h>
@@ -119,9 +120,9 @@ TEST(CheckState, HealthyHostPassesAll) {
         check_forwarding(node, kNoDaemon), check_buffers(host), check_port(node, kNoDaemon, {}),
         check_hosts_file(host, node, kNoDaemon), check_hubs(node, kNoDaemon, survey),
         check_clock(survey), check_path_mtu(survey)}) {
-    EXPECT_EQ(check.severity, Severity::kOk) << check.code << ": " << check.text;
-    EXPECT_EQ(check.fix, "") << check.code;
-    EXPECT_NE(check.text, "") << check.code;
+    EXPECT_EQ(check.severity, Severity::kOk) << check.code.name() << ": " << check.text;
+    EXPECT_EQ(check.fix, "") << check.code.name();
+    EXPECT_NE(check.text, "") << check.code.name();
   }
 }
 TEST(CheckState, MissingTunIsErrorOnlyIfRequired) {
@@ -238,7 +239,8 @@ TEST(CheckState, UnrestoredHostChangeIsError) {
   EXPECT_EQ(check_host_changes(kNoDaemon).severity, Severity::kOk);
   EXPECT_EQ(check_host_changes(kDaemonWithTun).severity, Severity::kOk);
   DaemonView drifted = *kDaemonWithTun;
-  drifted.problems = {{"E_HOST_CHANGED", Severity::kError, "route 10.66.0.0/16 was removed", ""}};
+  drifted.problems = {
+      {HealthCode::kHostChanged, Severity::kError, "route 10.66.0.0/16 was removed", ""}};
   std::vector<Check> checks{check_host_changes(drifted)};
   add_daemon_problems(drifted, checks);
   const Check& found = checks.front();

@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include "base/problems.h"
+#include "base/problem_ids.h"
 #include "cli/diagnostics/host_facts.h"
 #include "cli/diagnostics/leftovers.h"
 #include "cli/diagnostics/tcp_survey.h"
@@ -67,10 +67,10 @@ void fix_files(const NodeFacts& node, std::vector<std::string>& fixes) {
 
 // Creates and removes a small file in each directory.
 Check check_disk(const store::StatePaths& paths) {
-  constexpr std::string_view kCode = "E_DISK";
+  constexpr auto kCode = HealthCode::kDisk;
   for (const auto& directory : {paths.state, paths.socket.parent_path()}) {
     if (auto problem = io::check_disk_writable(directory))
-      return {kCode, Severity::kError, std::move(problem->text), command_hint(*problem)};
+      return failed_check(kCode, std::move(problem->text), command_hint(*problem));
   }
   return {kCode, Severity::kOk, "state and socket directories are writable", ""};
 }

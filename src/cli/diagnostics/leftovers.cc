@@ -4,6 +4,7 @@
 
 #include <cerrno>
 
+#include "base/problem_ids.h"
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/tun/persistent_device.h"
@@ -20,12 +21,12 @@ bool is_stale_socket(const std::filesystem::path& path) {
 }  // namespace
 
 Check check_leftovers() {
-  constexpr std::string_view kCode = "E_LEFTOVERS";
+  constexpr auto kCode = HealthCode::kLeftovers;
   if (!daemon::has_stale_names(daemon::kHostsPath))
     return {kCode, Severity::kOk, "no stale entries in /etc/hosts", ""};
-  return {kCode, Severity::kWarning,
-          "/etc/hosts has stale entries from a killed node, which may point to the wrong host",
-          "ginnel doctor --fix, or start a node"};
+  return failed_check(
+      kCode, "/etc/hosts has stale entries from a killed node, which may point to the wrong host",
+      "ginnel doctor --fix, or start a node");
 }
 
 std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/join_text.h"
+#include "base/problems.h"
 #include "cli/render/table.h"
 #include "config/schema.h"
 #include "config/suggest.h"
@@ -192,10 +193,7 @@ std::optional<std::string> help_on(std::string_view topic) {
 }
 
 std::vector<std::string_view> documented_codes() {
-  std::vector<std::string_view> codes;
-  for (int i = 0; i <= static_cast<int>(Errc::kInternal); ++i)
-    codes.push_back(code_name(static_cast<Errc>(i)));
-  for (const std::string_view code : check_codes()) codes.push_back(code);
+  std::vector<std::string_view> codes = problem_code_names();
   for (const std::string_view code : reason_codes()) codes.push_back(code);
   return codes;
 }

@@ -19,8 +19,6 @@ std::string overview();
 std::optional<std::string> help_on(std::string_view topic);
 // Explains an error code and its remedy. Empty if unknown.
 std::string error_help(std::string_view code);
-// `doctor` codes that have no Errc. Covered by error_help().
-std::vector<std::string_view> check_codes();
 // Path reason codes such as "R_PATH_DIED". Covered by error_help().
 std::vector<std::string_view> reason_codes();
 // Every error, check and reason code.

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <sstream>
 
+#include "base/problems.h"
 #include "cli/parse.h"
 #include "cli/render/table.h"
 #include "config/schema.h"
@@ -119,8 +120,8 @@ TEST(Help, CoversAllErrorCodes) {
   }
 }
 TEST(Help, CoversAllDoctorCodes) {
-  EXPECT_EQ(check_codes().size(), 21u);
-  for (const std::string_view code : check_codes()) {
+  for (const std::string_view code : problem_code_names()) {
+    if (ProblemCode(code).errc()) continue;
     const auto text = help_on(code);
     ASSERT_TRUE(text) << code;
     EXPECT_TRUE(text->starts_with(std::string(code) + " (doctor): "));

@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "base/join_text.h"
+#include "base/problems.h"
 #include "cli/paging.h"
 #include "cli/render/humanize.h"
 #include "cli/render/table.h"
@@ -206,7 +207,7 @@ std::string path_text(const PathInfo& path) {
 std::string render_health(const std::vector<doc::Problem>& health, const Style& style) {
   std::string out;
   for (const doc::Problem& entry : health) {
-    const bool error = entry.severity == "error";
+    const bool error = entry.severity == Severity::kError;
     out += colored("!", style, error ? "31" : "33") + " " + entry.text;
     if (!entry.fix.empty()) out += "  -> " + entry.fix;
     out += "\n";
@@ -220,7 +221,8 @@ std::string reported_problems(const std::string& name,
   if (!health) return "";
   std::vector<doc::Problem> entries;
   for (const auto& [code, severity, text, subject] : *health)
-    entries.push_back({.severity = severity, .text = name + ": " + text + " [" + code + "]"});
+    entries.push_back(
+        {.severity = severity, .text = name + ": " + text + " [" + code.name() + "]"});
   return render_health(entries, style);
 }
 

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "base/printable.h"
+#include "base/problems.h"
 #include "cli/render/humanize.h"
 #include "cli/render/table.h"
 
@@ -14,10 +15,12 @@ using diagnostics::NetcheckReport;
 
 constexpr std::size_t kLabelColumn = 10;
 
-std::string severity_cell(const std::string& severity, const Style& style) {
-  std::string out = severity;
+std::string severity_cell(Severity severity, const Style& style) {
+  std::string out(severity_name(severity));
   out.resize(kLabelColumn, ' ');
-  const char* code = severity == "ok" ? "32" : severity == "warning" ? "33" : "31";
+  const char* code = severity == Severity::kOk        ? "32"
+                     : severity == Severity::kWarning ? "33"
+                                                      : "31";
   return colored(out, style, code);
 }
 
@@ -96,8 +99,8 @@ std::string render_checks(const diagnostics::Diagnosis& diagnosis, const Style& 
   std::string out;
   for (const std::string& line : diagnosis.fixes) out += shown(line) + "\n";
   for (const diagnostics::Check& check : diagnosis.checks) {
-    out += severity_cell(std::string(severity_name(check.severity)), style) + shown(check.text);
-    if (check.severity != diagnostics::Severity::kOk) out += " [" + std::string(check.code) + "]";
+    out += severity_cell(check.severity, style) + shown(check.text);
+    if (check.severity != Severity::kOk) out += " [" + check.code.name() + "]";
     out += "\n";
     if (!check.fix.empty()) out += std::string(kLabelColumn, ' ') + "-> " + shown(check.fix) + "\n";
   }

@@ -17,7 +17,7 @@ std::string expiry_text(const doc::NodeRow& node) {
 std::string health_text(const doc::NodeRow& node) {
   if (!node.health) return "-";
   if (node.health->empty()) return "ok";
-  return node.health->front().severity;  // errors come first
+  return std::string(severity_name(node.health->front().severity));  // errors come first
 }
 
 std::string render_problem_group(const doc::ProblemGroup& group, const Style& style) {
@@ -29,11 +29,12 @@ std::string render_problem_group(const doc::ProblemGroup& group, const Style& st
   const auto heading = [&](const std::string& text) {
     return render_health({{.severity = worst.severity, .text = text}}, style);
   };
-  if (group.subject.empty()) return heading(nodes + ": " + worst.text + " [" + worst.code + "]");
+  if (group.subject.empty())
+    return heading(nodes + ": " + worst.text + " [" + worst.code.name() + "]");
   std::string out = heading(nodes + (group.count == 1 ? " reports" : " report") +
                             " a problem with " + group.subject);
   for (const auto& [node, code, severity, text] : group.reports)
-    out += "    " + node + ": " + text + " [" + code + "]\n";
+    out += "    " + node + ": " + text + " [" + code.name() + "]\n";
   return out;
 }
 

@@ -19,7 +19,7 @@ std::string node_search_text(const doc::NodeRow& row) {
   for (const auto& [key, value] : row.tags) out += " " + key + "=" + value;
   if (!is_unhealthy(row)) return out;
   for (const doc::ReportedProblem& problem : *row.health)
-    out += " " + problem.code + " " + problem.subject;
+    out += " " + problem.code.name() + " " + problem.subject;
   return out + " unhealthy";
 }
 

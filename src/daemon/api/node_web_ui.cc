@@ -42,7 +42,7 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
       // Ephemeral nodes come and go, so their names must not become labels.
       const bool is_transient =
           record.is_ephemeral && problem.subject == node_subject(record.name, false);
-      ++counts[{problem.code, problem.severity,
+      ++counts[{problem.code.name(), std::string(severity_name(problem.severity)),
                 is_transient ? "ephemeral nodes" : problem.subject}];
     }
   };

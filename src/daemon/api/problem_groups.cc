@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "base/problems.h"
 #include "local_api/status/subjects.h"
 
 namespace ginnel::daemon {
@@ -24,7 +25,7 @@ struct NodeProblem {
   const doc::ReportedProblem* problem;
 
   bool is_from_hub() const { return row->role == "hub"; }
-  bool is_error() const { return problem->severity == "error"; }
+  bool is_error() const { return problem->severity == Severity::kError; }
   bool is_about_reporter() const {
     return problem->subject == node_subject(row->name, is_from_hub());
   }
@@ -33,7 +34,7 @@ struct NodeProblem {
 struct ProblemCause {
   doc::ProblemGroup group;
   std::set<const doc::NodeRow*> reporters;
-  std::set<std::string> confirmed_codes;  // those that a hub has reported
+  std::set<ProblemCode> confirmed_codes;  // those that a hub has reported
 
   void add(const NodeProblem& each) {
     if (needs_report(each)) {
@@ -61,7 +62,9 @@ struct ProblemCause {
   }
 };
 
-bool is_error_report(const doc::ProblemGroup::Report& report) { return report.severity == "error"; }
+bool is_error_report(const doc::ProblemGroup::Report& report) {
+  return report.severity == Severity::kError;
+}
 
 std::vector<ProblemCause> find_causes(const std::vector<const doc::NodeRow*>& rows) {
   std::vector<NodeProblem> all;
@@ -82,8 +85,8 @@ std::vector<ProblemCause> find_causes(const std::vector<const doc::NodeRow*>& ro
   for (const NodeProblem& each : all) {
     const auto& [code, severity, text, subject] = *each.problem;
     const bool is_shared = shared_subjects.contains(subject);
-    ProblemCause& cause =
-        is_shared ? causes[{subject, ""}] : causes[{"", severity + " " + code + " " + text}];
+    const std::string own = std::string(severity_name(severity)) + " " + code.name() + " " + text;
+    ProblemCause& cause = is_shared ? causes[{subject, ""}] : causes[{"", own}];
     if (is_shared) cause.group.subject = subject;
     cause.add(each);
   }

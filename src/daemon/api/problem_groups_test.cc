@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/problem_ids.h"
 #include "base/rng.h"
 #include "daemon/api/node_selection.h"
 
@@ -23,23 +24,26 @@ TEST(ProblemGroups, AnOutageIsListedOnceForAllPagesAndInTheWordsOfAHub) {
   std::vector<doc::NodeRow> rows;
   for (int i = 0; i < 100; ++i) {
     const std::string name = "a" + std::to_string(i);
-    rows.push_back(reporter(name, {{"E_NO_ROUTER", "error", "as seen by " + name, kOfficeSubject},
-                                   {"E_NAMES", "warning", "no resolver", kOfficeSubject}}));
+    rows.push_back(reporter(
+        name, {{HealthCode::kNoRouter, Severity::kError, "as seen by " + name, kOfficeSubject},
+               {HealthCode::kNames, Severity::kWarning, "no resolver", kOfficeSubject}}));
   }
-  rows.push_back(reporter("z", {{"E_NO_ROUTER", "error", "offline", kOfficeSubject}}, "hub"));
+  rows.push_back(
+      reporter("z", {{HealthCode::kNoRouter, Severity::kError, "offline", kOfficeSubject}}, "hub"));
   const auto groups = groups_of(rows);
   ASSERT_EQ(groups.size(), 1u);
   EXPECT_EQ(groups[0].subject, kOfficeSubject);
   EXPECT_EQ(groups[0].count, rows.size());
   ASSERT_EQ(groups[0].reports.size(), 2u);
   EXPECT_EQ(groups[0].reports[0].text, "offline");
-  EXPECT_EQ(groups[0].reports[1].code, "E_NAMES");
+  EXPECT_EQ(groups[0].reports[1].code, HealthCode::kNames);
 }
 
 TEST(ProblemGroups, EqualProblemsOfSeveralNodesAreListedOnce) {
-  const auto groups = groups_of({reporter("a", {{"E_NO_TUN", "warning", "no TUN", "node a"}}),
-                                 reporter("b", {{"E_NO_TUN", "warning", "no TUN", "node b"}}),
-                                 reporter("c", {{"E_DISK", "error", "full", "node c"}})});
+  const auto groups =
+      groups_of({reporter("a", {{Errc::kNoTun, Severity::kWarning, "no TUN", "node a"}}),
+                 reporter("b", {{Errc::kNoTun, Severity::kWarning, "no TUN", "node b"}}),
+                 reporter("c", {{HealthCode::kDisk, Severity::kError, "full", "node c"}})});
   ASSERT_EQ(groups.size(), 2u);
   EXPECT_EQ(groups[0].nodes, std::vector<std::string>{"c"});
   EXPECT_EQ(groups[1].nodes, (std::vector<std::string>{"a", "b"}));
@@ -51,13 +55,16 @@ TEST(ProblemGroups, AMemberCanNeitherHideNorForgeTheReportOfAnother) {
   const auto pick = [&](std::vector<std::string> options) {
     return options[rng.index(options.size())];
   };
+  const auto pick_severity = [&] {
+    return rng.index(2) == 0 ? Severity::kError : Severity::kWarning;
+  };
   for (int round = 0; round < 2000; ++round) {
-    const doc::ReportedProblem real{"E_REAL", pick({"error", "warning"}), "real",
+    const doc::ReportedProblem real{ProblemCode("E_REAL"), pick_severity(), "real",
                                     pick({kOfficeSubject, "node victim"})};
     std::vector<doc::ReportedProblem> invented;
     for (int i = 0; i < 8; ++i) {
       const std::string unique = std::to_string(i);
-      invented.push_back({pick({"E_REAL", "E_" + unique}), pick({"error", "warning"}),
+      invented.push_back({ProblemCode(pick({"E_REAL", "E_" + unique})), pick_severity(),
                           "invented " + pick({"", unique}),
                           pick({real.subject, "node mallory", unique})});
     }

@@ -6,6 +6,7 @@
 
 #include "base/hub_errors.h"
 #include "base/join_text.h"
+#include "base/problems.h"
 #include "base/rfc3339.h"
 #include "local_api/status/documents.h"
 
@@ -96,13 +97,11 @@ Document repair_event(const PeerInfo& peer, NodeEvents::Time at) {
                     {{"peer", peer_ref(peer)}});
 }
 
-std::string_view event_for_code(const std::string& code) {
-  if (code == "E_NAME_CLASH") return "name_clash";
+std::string_view event_for_code(const ProblemCode& code) {
+  if (code == Errc::kNameClash) return "name_clash";
   constexpr std::array kRejections = {Errc::kDenied,  Errc::kWrongNetwork,      Errc::kCertificate,
                                       Errc::kRevoked, Errc::kDuplicateIdentity, Errc::kVersion};
-  const auto is_code = [&](Errc rejection) { return code_name(rejection) == code; };
-  if (std::ranges::any_of(kRejections, is_code)) return "refused";
-  return "notice";
+  return std::ranges::count(kRejections, code) > 0 ? "refused" : "notice";
 }
 
 }  // namespace
@@ -186,7 +185,7 @@ std::optional<Document> NodeEvents::from_notice(const node::Notice& notice, Time
   const auto severity = notice.level == node::Notice::Level::kInfo      ? "info"
                         : notice.level == node::Notice::Level::kWarning ? "warning"
                                                                         : "error";
-  return make_event(event_for_code(notice.code), severity, notice.code, notice.text, at);
+  return make_event(event_for_code(notice.code), severity, notice.code.name(), notice.text, at);
 }
 
 Document NodeEvents::plain(std::string_view event, std::string text, Time at) {

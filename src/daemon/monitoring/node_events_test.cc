@@ -50,7 +50,7 @@ TEST(NodeEvents, ReportsHubLossOncePerOutage) {
   const auto lost = events.update_hub(hub, false, kAt);
   ASSERT_TRUE(lost);
   EXPECT_FALSE(events.update_hub(hub, false, kAt));
-  const node::Notice same{node::Notice::Level::kWarning, "E_HUB_UNREACHABLE", lost->text};
+  const node::Notice same{node::Notice::Level::kWarning, Errc::kHubUnreachable, lost->text};
   EXPECT_FALSE(events.from_notice(same, kAt));
   EXPECT_TRUE(events.update_hub(hub, true, kAt));
   EXPECT_TRUE(events.from_notice(same, kAt));
@@ -139,9 +139,9 @@ TEST(NodeEvents, ReportsAddressChangesButNotInitialSet) {
 TEST(NodeEvents, NoticeCodeDeterminesEventName) {
   using node::Notice;
   const NodeEvents events;
-  const Notice clash{Notice::Level::kWarning, "E_NAME_CLASH", "two"};
+  const Notice clash{Notice::Level::kWarning, Errc::kNameClash, "two"};
   EXPECT_EQ(events.from_notice(clash, kAt).value().event, "name_clash");
-  const auto plain = events.from_notice({Notice::Level::kInfo, "", "hm"}, kAt).value();
+  const auto plain = events.from_notice({Notice::Level::kInfo, {}, "hm"}, kAt).value();
   EXPECT_EQ(plain.event, "notice");
   EXPECT_TRUE(plain.code.empty());
 }

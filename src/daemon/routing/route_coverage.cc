@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "base/join_text.h"
+#include "base/problem_ids.h"
 #include "daemon/routing/network_planner.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/documents.h"
@@ -87,7 +88,7 @@ struct Outages {
   std::map<Id, std::string> sole_routers;  // with the subjects of their outages
 
   void add(const Error& error, const Ranges& ranges, const std::string& subject) {
-    problems.push_back(health_error(kNoRouterCode, error, subject));
+    problems.push_back(health_problem(HealthCode::kNoRouter, error, subject));
     for (const Prefix& range : ranges) subjects[range] = subject;
   }
 };
@@ -200,7 +201,7 @@ void add_lost_gateways(const node::Node& node, Outages& out) {
     const auto router = out.sole_routers.find(id);
     const std::string subject =
         router != out.sole_routers.end() ? router->second : node_subject(name, id.is_hub());
-    out.problems.push_back(health_error(kNoGatewayCode, error, subject));
+    out.problems.push_back(health_problem(HealthCode::kNoGateway, error, subject));
   }
 }
 
@@ -236,7 +237,7 @@ std::vector<doc::Problem> find_stale_rules(const runtime::Engine& engine) {
     const Error error{
         Errc::kUnreachable, "this node accepts " + range + ", but " + cause,
         "ginnel route accept " + range + " --via " + routers + ", or ginnel route rm " + range};
-    out.push_back(health_warning(code_name(error.code), error));
+    out.push_back(health_problem(error.code, error));
   }
   return out;
 }
@@ -244,7 +245,7 @@ std::vector<doc::Problem> find_stale_rules(const runtime::Engine& engine) {
 void replace_and_log(std::vector<doc::Problem>& known, std::vector<doc::Problem> found) {
   for (const doc::Problem& problem : found) {
     if (std::ranges::count(known, problem.text, &doc::Problem::text) == 0)
-      spdlog::warn("{} [{}]", problem.text, problem.code);
+      spdlog::warn("{} [{}]", problem.text, problem.code.name());
   }
   known = std::move(found);
 }

@@ -42,7 +42,8 @@ void add_self(MetricsText& out, const doc::Status& status, const Counters& count
 
   ProblemCounts problems;
   for (const doc::Problem& problem : status.health)
-    ++problems[{problem.code, problem.severity, problem.subject}];
+    ++problems[{problem.code.name(), std::string(severity_name(problem.severity)),
+                problem.subject}];
   out.family("health_problems", "Health problems reported by `ginnel status`.");
   for (const auto& [kind, count] : problems) {
     out.add(count, {{"code", kind.code}, {"severity", kind.severity}, {"subject", kind.subject}});
@@ -95,7 +96,7 @@ void add_master(MetricsText& out, const doc::Status& status) {
   if (status.master) out.add(1, {{"hub", status.master->node.name}});
   out.family("master_outage", "Why there is no Master; always 1.");
   for (const doc::Problem& problem : status.health) {
-    if (problem.code == "E_NO_QUORUM") out.add(1, {{"cause", problem.cause}});
+    if (problem.code == Errc::kNoQuorum) out.add(1, {{"cause", problem.cause}});
   }
 }
 

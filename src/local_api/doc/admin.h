@@ -3,6 +3,8 @@
 // Times are kept as RFC 3339 text: a signer chooses them, and must not be able to make a listing
 // undecodable.
 #pragma once
+#include "base/problems.h"
+#include "local_api/doc/errors.h"
 #include "local_api/doc/status.h"
 
 namespace ginnel::doc {
@@ -124,8 +126,8 @@ struct NodeRow {
 struct ProblemGroup {
   struct Report {
     std::string node;  // the first that has sent this text
-    std::string code;
-    std::string severity;
+    ProblemCode code;
+    Severity severity = Severity::kOk;
     std::string text;
     GINNEL_FIELDS(node, code, severity, text)
   };

@@ -4,12 +4,14 @@
 
 namespace ginnel::doc {
 
-std::optional<Errc> errc_from_name(std::string_view name) {
-  for (int i = 0; i <= static_cast<int>(Errc::kInternal); ++i) {
-    const auto code = static_cast<Errc>(i);
-    if (code_name(code) == name) return code;
-  }
-  return std::nullopt;
+void describe(Coder& coder, ProblemCode& code) {
+  std::string name = code.name();
+  coder.scalar(name);
+  if (coder.is_decoding()) code = ProblemCode(name);
+}
+
+void describe(Coder& coder, Severity& severity) {
+  describe_enum(coder, severity, severity_name, Severity::kError);
 }
 
 void describe(Coder& coder, Error& error) {
@@ -24,7 +26,7 @@ void describe(Coder& coder, Error& error) {
   if (!coder.is_decoding()) return;
   error.hint = std::move(hint);
   error.remedy = hint_from_name(remedy);
-  const auto code = errc_from_name(name);
+  const auto code = ProblemCode(name).errc();
   error.code = code.value_or(Errc::kInternal);
   if (!code) error.text += " (" + name + ")";
 }

@@ -2,12 +2,13 @@
 #pragma once
 #include <ginnel/message.h>
 
+#include "base/problems.h"
 #include "local_api/doc/codec.h"
 
 namespace ginnel::doc {
 
-// Returns nullopt for an unknown name.
-std::optional<Errc> errc_from_name(std::string_view name);
+void describe(Coder& coder, ProblemCode& code);
+void describe(Coder& coder, Severity& severity);
 
 // An unknown code decodes as kInternal, with its name appended to the text.
 void describe(Coder& coder, Error& error);

@@ -3,6 +3,8 @@
 #pragma once
 #include <ginnel/types.h>
 
+#include "base/problems.h"
+#include "local_api/doc/errors.h"
 #include "local_api/doc/omitted.h"
 #include "node/core/snapshot.h"
 #include "runtime/portmap/report.h"
@@ -75,8 +77,8 @@ struct Hubs : HubRoles {
 };
 
 struct Problem {
-  std::string code;
-  std::string severity;  // "warning" or "error"
+  ProblemCode code;
+  Severity severity = Severity::kOk;  // a warning or an error, unless a later release has others
   std::string text;
   std::string fix;
   std::string cause;
@@ -86,8 +88,8 @@ struct Problem {
 
 // What a hub knows about a Problem of another node.
 struct ReportedProblem {
-  std::string code;
-  std::string severity;
+  ProblemCode code;
+  Severity severity = Severity::kOk;
   std::string text;
   std::string subject{};
   GINNEL_FIELDS(code, severity, subject, text)

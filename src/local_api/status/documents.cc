@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
-#include "base/problems.h"
+#include "base/problem_ids.h"
 #include "config/ports.h"
 #include "local_api/status/subjects.h"
 #include "node/paths/hub_client/hub_diagnosis.h"
@@ -11,11 +11,10 @@
 namespace ginnel {
 namespace {
 
-std::string hint_for(const std::string& code) {
-  for (const HubErrorInfo& cause : hub_errors()) {
-    if (code_name(cause.code) == code) return command_hint(make_hub_error(cause.code, ""));
-  }
-  return "ginnel help " + code;
+std::string hint_for(const ProblemCode& code) {
+  const std::optional<Errc> errc = code.errc();
+  if (errc && find_hub_error(*errc)) return command_hint(make_hub_error(*errc, ""));
+  return "ginnel help " + code.name();
 }
 
 // Unlike a rejection, a missing response means nothing until the hub has had time to send it.
@@ -48,17 +47,19 @@ std::vector<Error> uplink_problems(const node::StatusSnapshot& status, const Dae
 // subject of its own, so that its alert does not stand in for a later outage of the hub.
 doc::Problem hub_problem(const node::HubStatus& hub) {
   const Error& error = *hub.diagnosis;
-  const std::string_view code = code_name(error.code);
   const std::string id = hub.id.is_nil() ? hub.endpoint : hub.id.text();
   const std::string name = hub.name.empty() ? id : hub.name;
   const auto subject = [&](const char* aspect) {
     return name.empty() ? "" : aspect + node_subject(name, true);
   };
+  const auto problem = [&](Severity severity, std::string about) {
+    return health_problem(error.code, error, std::move(about), severity);
+  };
   switch (error.code) {
-    case Errc::kHubUnreachable: return health_warning(code, error, subject(""));
-    case Errc::kHubName: return health_error(code, error, subject("the DNS name of "));
-    case Errc::kHandshake: return health_error(code, error, subject("the handshake with "));
-    default: return health_error(code, error);
+    case Errc::kHubUnreachable: return problem(Severity::kWarning, subject(""));
+    case Errc::kHubName: return problem(Severity::kError, subject("the DNS name of "));
+    case Errc::kHandshake: return problem(Severity::kError, subject("the handshake with "));
+    default: return problem(Severity::kError, "");
   }
 }
 
@@ -68,31 +69,33 @@ std::vector<doc::Problem> health_problems(const node::StatusSnapshot& status,
   for (const node::HubStatus& hub : status.hubs) {
     if (hub.diagnosis && !is_premature(*hub.diagnosis, info)) out.push_back(hub_problem(hub));
   }
-  const auto warn = [&](std::string_view code, const Error& problem) {
-    out.push_back(health_warning(code, problem));
+  const auto warn = [&](const ProblemCode& code, const Error& problem) {
+    out.push_back(health_problem(code, problem));
   };
-  if (info.lacks_public_address) warn("E_HUB_PUBLIC", config::missing_public_address_error());
+  if (info.lacks_public_address)
+    warn(HealthCode::kHubPublic, config::missing_public_address_error());
   if (auto problem = info.tun_error) {
     problem->text = "no TUN device, using userspace networking: " + problem->text;
-    if (command_hint(*problem).empty()) problem->hint = hint_for("E_NO_TUN");
-    warn("E_NO_TUN", *problem);
+    if (command_hint(*problem).empty()) problem->hint = hint_for(Errc::kNoTun);
+    warn(Errc::kNoTun, *problem);
   }
-  for (const Error& problem : uplink_problems(status, info)) warn("E_UPLINK", problem);
+  for (const Error& problem : uplink_problems(status, info)) warn(HealthCode::kUplink, problem);
   // A hub's rejection is more recent than the end date that this node has stored.
   const bool is_rejected = std::ranges::any_of(status.hubs, [](const node::HubStatus& hub) {
     return hub.diagnosis && hub.diagnosis->code == Errc::kRevoked;
   });
   for (const Error& problem : info.conflicts) {
-    if (problem.code != Errc::kRevoked || !is_rejected) warn(code_name(problem.code), problem);
+    if (problem.code != Errc::kRevoked || !is_rejected) warn(problem.code, problem);
   }
-  for (const Error& problem : info.route_problems) warn(code_name(problem.code), problem);
-  for (const Error& problem : info.forwarding_problems) warn("E_FORWARDING", problem);
-  if (info.names_error) warn("E_NAMES", *info.names_error);
+  for (const Error& problem : info.route_problems) warn(problem.code, problem);
+  for (const Error& problem : info.forwarding_problems) warn(HealthCode::kForwarding, problem);
+  if (info.names_error) warn(HealthCode::kNames, *info.names_error);
   out.insert(out.end(), info.shared_problems.begin(), info.shared_problems.end());
   for (const node::Notice& notice : info.warnings) {
     const bool error = notice.level == node::Notice::Level::kError;
     const std::string text = with_command_hint(notice.text, notice.remedy, notice.remedy_arguments);
-    out.push_back({notice.code, error ? "error" : "warning", text, hint_for(notice.code)});
+    out.push_back(
+        {notice.code, error ? Severity::kError : Severity::kWarning, text, hint_for(notice.code)});
   }
   for (doc::Problem& problem : out) {
     if (problem.subject.empty()) problem.subject = node_subject(status.name, info.hub);

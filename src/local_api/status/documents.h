@@ -14,9 +14,6 @@
 
 namespace ginnel {
 
-inline constexpr const char* kNoRouterCode = "E_NO_ROUTER";
-inline constexpr const char* kNoGatewayCode = "E_NO_GATEWAY";
-
 struct DaemonInfo {
   std::string version;
   double uptime_seconds = 0;

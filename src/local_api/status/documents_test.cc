@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/problem_ids.h"
+
 namespace ginnel {
 namespace {
 
@@ -31,7 +33,7 @@ TEST(StatusDocument, SuggestsFixForMissingTun) {
       Error{Errc::kNoTun, "open /dev/net/tun: No such file or directory", "modprobe tun"};
   const auto health = status_document({}, info).health;
   ASSERT_EQ(health.size(), 1u);
-  EXPECT_EQ(health[0].code, "E_NO_TUN");
+  EXPECT_EQ(health[0].code, Errc::kNoTun);
   EXPECT_EQ(health[0].fix, "modprobe tun");
 }
 
@@ -42,7 +44,7 @@ TEST(StatusDocument, WarnsAboutHubWithoutPublicAddress) {
   info.hub = info.lacks_public_address = true;
   const auto health = status_document({}, info).health;
   ASSERT_EQ(health.size(), 1u);
-  EXPECT_EQ(health[0].code, "E_HUB_PUBLIC");
+  EXPECT_EQ(health[0].code, HealthCode::kHubPublic);
 }
 
 }  // namespace

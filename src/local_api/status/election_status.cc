@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hub_errors.h"
-#include "base/problems.h"
+#include "base/problem_ids.h"
 #include "io/clock.h"
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
@@ -46,11 +46,11 @@ void add_election_status(const node::Node& node, doc::Status& status) {
   add_hub_roles(node, status);
   const auto outage = node.election_manager().diagnose(io::now());
   const bool is_used = node.election_manager().is_used() || node.election_manager().is_etcd_hub() ||
-                       !peers_reporting(node, code_name(Errc::kNoQuorum)).empty();
+                       !peers_reporting(node, Errc::kNoQuorum).empty();
   // A peer that reaches no hub already reports why.
   if (outage && is_used && (node.is_hub() || status.has_online_hub())) {
-    status.health.push_back({.code = std::string(code_name(Errc::kNoQuorum)),
-                             .severity = "error",
+    status.health.push_back({.code = Errc::kNoQuorum,
+                             .severity = Severity::kError,
                              .text = "no Master: " + outage->error.text,
                              .fix = command_hint(outage->error),
                              .cause = std::string(outage->cause),
@@ -60,7 +60,8 @@ void add_election_status(const node::Node& node, doc::Status& status) {
   if (!master) return;
   const bool lacks_witness = raft::provisional_leader(master->members).has_value();
   if (lacks_witness && is_used && node.is_hub()) {
-    status.health.push_back(health_warning("E_WITNESS", make_no_witness_error(), kMasterSubject));
+    status.health.push_back(
+        health_problem(HealthCode::kWitness, make_no_witness_error(), kMasterSubject));
   }
   if (master->is_present)
     status.master = {node_ref(node, master->id), master->fence, lacks_witness};

@@ -1,6 +1,7 @@
 #include "local_api/status/health.h"
 
 #include "base/printable.h"
+#include "base/problems.h"
 #include "io/clock.h"
 #include "local_api/status/election_status.h"
 #include "local_api/status/kv_status.h"
@@ -15,11 +16,12 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info) {
   add_kv_status(node, status);
   node::HealthReports::Problems problems;
   for (const doc::Problem& problem : status.health)
-    problems.push_back({problem.code, problem.severity == "error", problem.text, problem.subject});
+    problems.push_back(
+        {problem.code, problem.severity == Severity::kError, problem.text, problem.subject});
   node.health().set_problems(std::move(problems));
 }
 
-std::vector<Id> peers_reporting(const node::Node& node, std::string_view code) {
+std::vector<Id> peers_reporting(const node::Node& node, const ProblemCode& code) {
   std::vector<Id> out = node.health().reporters_of(code);
   std::erase_if(out, [&](const Id& id) { return id.is_hub() || !node.hub().is_registered(id); });
   return out;
@@ -32,7 +34,8 @@ std::optional<std::vector<doc::ReportedProblem>> reported_health(
   for (const wire::HealthProblem& problem : *seen->problems) {
     // With a line break, a member could add a line in the name of another.
     out.push_back(
-        {problem.code, problem.is_error ? "error" : "warning", printable(problem.text),
+        {problem.code, problem.is_error ? Severity::kError : Severity::kWarning,
+         printable(problem.text),
          problem.subject.empty() ? node_subject(name, seen->id.is_hub()) : problem.subject});
   }
   return out;

@@ -38,7 +38,7 @@ void add_kv_status(const node::Node& node, doc::Status& status) {
       store.hub ? store.hub != node.self().id && node.authority().is_hub(*store.hub)
                 : !node.is_hub();
   if (!is_used || is_on_other_hub) return;
-  status.health.push_back(health_error(code_name(problem->code), *problem, kStoreSubject));
+  status.health.push_back(health_problem(problem->code, *problem, kStoreSubject, Severity::kError));
 }
 
 }  // namespace ginnel

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "base/problem_ids.h"
+
 namespace ginnel {
 
 void RecentWarnings::add(Instant now, const node::Notice& notice) {
   // The status reports these, including a full disk, for as long as they persist.
-  if (notice.in_status || notice.code == "E_DISK") return;
+  if (notice.in_status || notice.code == HealthCode::kDisk) return;
   if (notice.level == node::Notice::Level::kInfo || notice.code.empty()) return;
   std::erase_if(entries_, [&](const Entry& entry) {
     return entry.expires_at <= now ||

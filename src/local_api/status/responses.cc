@@ -1,6 +1,7 @@
 #include "local_api/status/responses.h"
 
 #include "base/join_text.h"
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "config/ports.h"
 #include "io/clock.h"
@@ -41,7 +42,7 @@ void add_expiry_warnings(const node::Node& node, const std::vector<std::string>&
                          std::vector<doc::Problem>& out) {
   const auto warn = [&](std::string text, std::string subject) {
     const Error error{Errc::kCertificate, std::move(text), "ginnel help E_EXPIRES_SOON"};
-    out.push_back(health_warning("E_EXPIRES_SOON", error, std::move(subject)));
+    out.push_back(health_problem(HealthCode::kExpiresSoon, error, std::move(subject)));
   };
   const Wall expiry = node.self().not_after;
   if (!node.self().is_ephemeral && expiry > io::wall() &&
@@ -103,7 +104,8 @@ std::vector<doc::Problem> full_disk_problems(const node::Node& node) {
         Errc::kFile,
         "hub " + member->name + " cannot write to its disk, so it cannot enroll nodes or vote",
         "free up space on that hub; run `ginnel doctor` there to see which disk is full"};
-    out.push_back(health_warning("E_DISK", error, node_subject(member->name, true)));
+    out.push_back(health_problem(HealthCode::kDisk, error, node_subject(member->name, true),
+                                 Severity::kWarning));
   }
   return out;
 }
@@ -113,7 +115,7 @@ void add_authority_problems(const node::Node& node, const RegistryChecks& regist
                             std::vector<doc::Problem>& out) {
   if (!node.has_history()) return;
   const auto warn = [&](std::string subject, const Error& error) {
-    out.push_back(health_warning(code_name(error.code), error, std::move(subject)));
+    out.push_back(health_problem(error.code, error, std::move(subject)));
   };
   const records::Authority& authority = node.authority();
   for (const auto& [key, admin] : authority.admins()) {
@@ -153,8 +155,8 @@ doc::Problem orphaned_clients_problem(const node::Node& node, const Id& gateway,
   const auto member = node.registry().find(gateway);
   std::string name = revocation ? revocation->as<records::Revocation>().name : "";
   if (name.empty()) name = member ? member->name : gateway.text();
-  return health_error(
-      kNoGatewayCode,
+  return health_problem(
+      HealthCode::kNoGateway,
       {Errc::kUnreachable,
        "the gateway " + name + " is no longer a member, and has left " + std::to_string(count) +
            (count == 1 ? " WireGuard client" : " WireGuard clients") + " behind",
@@ -166,13 +168,13 @@ doc::Problem orphaned_clients_problem(const node::Node& node, const Id& gateway,
 // a warning, and the hub does not adopt the subject that the member has chosen.
 void add_reported_outages(const node::Node& node, std::vector<doc::Problem>& health) {
   const auto is_news = [&](const wire::HealthProblem& reported) {
-    return reported.code == kNoRouterCode &&
+    return reported.code == HealthCode::kNoRouter &&
            std::ranges::none_of(health, [&](const doc::Problem& own) {
-             return own.code == kNoRouterCode && own.subject == reported.subject;
+             return own.code == HealthCode::kNoRouter && own.subject == reported.subject;
            });
   };
   std::set<std::string> names;
-  for (const Id& peer : peers_reporting(node, kNoRouterCode)) {
+  for (const Id& peer : peers_reporting(node, HealthCode::kNoRouter)) {
     const node::Peer* known = node.directory().find(peer);
     if (known && std::ranges::any_of(*node.health().problems_of(peer), is_news))
       names.insert(known->record.name);
@@ -181,7 +183,8 @@ void add_reported_outages(const node::Node& node, std::vector<doc::Problem>& hea
   const Error error{Errc::kUnreachable,
                     "a route has no router on " + join_first(names, kListedNamesMax),
                     "ginnel nodes --search E_NO_ROUTER"};
-  health.push_back(health_warning(kNoRouterCode, error, "the routes of peers"));
+  health.push_back(
+      health_problem(HealthCode::kNoRouter, error, "the routes of peers", Severity::kWarning));
 }
 
 }  // namespace
@@ -219,7 +222,8 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.unused_uplinks = engine.uplinks().unused;
   out.warnings = warnings.active(io::now());
   if (const auto disk = engine.disk_error() ? engine.disk_error() : engine.metadata_error())
-    out.warnings.push_back({node::Notice::Level::kError, "E_DISK", "cannot " + disk->text});
+    out.warnings.push_back(
+        {node::Notice::Level::kError, HealthCode::kDisk, "cannot " + disk->text});
   const node::RecordService& records = engine.node().replication();
   const bool is_starting =
       records.is_new() && !records.has_lost_records() && io::now() - started < kFirstSyncGrace;
@@ -227,7 +231,8 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
     out.warnings.push_back(*closed);
   if (const auto ignored = records.ignored_records()) out.warnings.push_back(*ignored);
   if (const auto reminder = level_reminder(engine.node(), registry.members_to_upgrade()))
-    out.shared_problems.push_back(health_warning("E_LEVEL", *reminder, "the network level"));
+    out.shared_problems.push_back(
+        health_problem(HealthCode::kLevel, *reminder, "the network level"));
   add_expiry_warnings(engine.node(), registry.expiring_members(), out.shared_problems);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
@@ -260,7 +265,7 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem)
     out.health.push_back(
-        health_warning("E_HUB_PUBLIC", *problem, node_subject(out.self.name, info.hub)));
+        health_problem(HealthCode::kHubPublic, *problem, node_subject(out.self.name, info.hub)));
   add_reported_outages(node, out.health);
   add_election_status(node, out);
   add_kv_status(node, out);

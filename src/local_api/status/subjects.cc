@@ -16,20 +16,15 @@ std::string router_subject(const std::set<std::string>& routers, const std::set<
          join_first(ranges, kItemsMax, &Prefix::text) + ")";
 }
 
-doc::Problem health_warning(std::string_view code, const Error& error, std::string subject) {
+doc::Problem health_problem(const ProblemCode& code, const Error& error, std::string subject,
+                            std::optional<Severity> severity) {
   // This node's own metrics must show the same subject as those of the hubs.
   subject.resize(std::min(subject.size(), wire::HealthProblem::kSubjectBytesMax));
-  return {.code = std::string(code),
-          .severity = "warning",
+  return {.code = code,
+          .severity = severity.value_or(code.severity()),
           .text = error.text,
           .fix = command_hint(error),
           .subject = std::move(subject)};
-}
-
-doc::Problem health_error(std::string_view code, const Error& error, std::string subject) {
-  doc::Problem out = health_warning(code, error, std::move(subject));
-  out.severity = "error";
-  return out;
 }
 
 }  // namespace ginnel

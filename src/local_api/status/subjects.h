@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/address.h"
+#include "base/problems.h"
 #include "local_api/doc/status.h"
 
 namespace ginnel {
@@ -18,7 +19,8 @@ std::string node_subject(const std::string& name, bool is_hub);
 std::string router_subject(const std::set<std::string>& routers, const std::set<Prefix>& ranges);
 
 // Without a subject, status_document() attributes the problem to this node.
-doc::Problem health_warning(std::string_view code, const Error& error, std::string subject = "");
-doc::Problem health_error(std::string_view code, const Error& error, std::string subject = "");
+// Without a severity, it has that of its code.
+doc::Problem health_problem(const ProblemCode& code, const Error& error, std::string subject = "",
+                            std::optional<Severity> severity = {});
 
 }  // namespace ginnel

@@ -149,7 +149,7 @@ void AdminSigner::compact_chain(Instant now, const std::vector<records::Lapse>& 
   // Records that others have signed or replayed must not block a revocation.
   kept_estimate_ = chain->length();
   if (!std::exchange(has_fork_, chain->has_fork()) && has_fork_)
-    out_.notice(Notice::Level::kWarning, "",
+    out_.notice(Notice::Level::kWarning, {},
                 "the admin key has records that this node has not signed, so it was copied or this "
                 "node was restored from a backup",
                 hints::kRemoveForkedAdminKey);

@@ -2,6 +2,7 @@
 // one.
 #include <gmock/gmock.h>
 
+#include "base/problem_ids.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/wire/ping.h"
@@ -76,7 +77,8 @@ TEST_F(MixedReleases, UnreadableRecordDeniesAllTrafficUntilItsKeyIsRemoved) {
     restart(name);
   }
   for (const auto& [name, machine] : machines_)
-    EXPECT_EQ(at(name).replication().incompleteness().value().code, "E_UNREADABLE") << name;
+    EXPECT_EQ(at(name).replication().incompleteness().value().code, HealthCode::kUnreadable)
+        << name;
   wait(15s);
   EXPECT_FALSE(reaches("alice", "admin"));
   EXPECT_FALSE(add("carol", token, "hub"));

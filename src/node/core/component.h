@@ -1,6 +1,7 @@
 // Base class of a node's components. A component owns its state, shares the objects below with the
 // other components, and declares each service that it uses (services.h) as a member.
 #pragma once
+#include "base/problems.h"
 #include "base/work_budget.h"
 #include "node/core/clock.h"
 #include "node/core/config.h"
@@ -47,7 +48,7 @@ class Component {
   Wall wall(Instant now) const { return clock_.at(now); }
   Session* find(const Id& id) const { return sessions_.find(id); }
   Session* find(wireguard::PeerHandle handle) const { return sessions_.find(handle); }
-  void warn_rate_limited(Instant now, Session& session, std::string code, std::string text) {
+  void warn_rate_limited(Instant now, Session& session, ProblemCode code, std::string text) {
     out_.warn_rate_limited(now, session.next_notice, std::move(code), std::move(text));
   }
   void wake(const Session& session) { sessions_.wake(session); }

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/core.h"
+#include "base/problems.h"
 #include "dataplane/receiver.h"
 #include "proto/swim/agent.h"
 #include "proto/wire/link_map.h"
@@ -234,7 +235,7 @@ struct ConfirmationNeeded {
 struct Notice {
   enum class Level : std::uint8_t { kInfo, kWarning, kError };
   Level level = Level::kInfo;
-  std::string code;  // E_… or empty
+  ProblemCode code;  // may be empty
   std::string text;
   bool in_status = false;  // also shown in the status while the condition lasts
   Remedy remedy{};

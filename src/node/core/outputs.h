@@ -9,6 +9,7 @@
 
 #include "base/per_peer_quota.h"
 #include "base/pop_front.h"
+#include "base/problems.h"
 #include "node/core/drop_reason.h"
 #include "node/core/events.h"
 
@@ -45,13 +46,13 @@ class Outputs {
     if (const auto* changed = std::get_if<PeerChanged>(&event)) forwarding_changed(changed->id);
     (event.is_for_kv() ? kv_events_ : events_).push_back(std::move(event));
   }
-  void notice(Notice::Level level, std::string code, std::string text, Remedy remedy = {},
+  void notice(Notice::Level level, ProblemCode code, std::string text, Remedy remedy = {},
               std::vector<std::string> arguments = {}) {
     emit(Notice{level, std::move(code), std::move(text), false, remedy, std::move(arguments)});
   }
   // For remotely triggered warnings, which could otherwise fill the disk. `next` holds the earliest
   // time of the next warning.
-  void warn_rate_limited(Instant now, Instant& next, std::string code, std::string text,
+  void warn_rate_limited(Instant now, Instant& next, ProblemCode code, std::string text,
                          Remedy remedy = {}) {
     if (now < next) return;
     next = now + kNoticeInterval;

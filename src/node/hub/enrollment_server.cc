@@ -1,5 +1,6 @@
 #include "node/hub/enrollment_server.h"
 
+#include "base/problem_ids.h"
 #include "proto/records/codec.h"
 #include "proto/wire/join.h"
 
@@ -40,7 +41,7 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
   // Checked first, so that the token still works after the upgrade.
   const std::uint8_t version = std::max(join->version, session.hello.negotiated().version);
   if (version < requirement_of(records_.level()).wire_version) {
-    out_.warn_rate_limited(now, next_warning_, "",
+    out_.warn_rate_limited(now, next_warning_, {},
                            "refused to enroll a node: its release of Ginnel is older than " +
                                requirement_of(records_.level()).release_text());
     return Fail(Rejection{RejectCode::kVersion,
@@ -74,7 +75,7 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
     return Fail(Rejection{RejectCode::kBusy, "the hub is starting; try again in a few seconds"});
   if (token[1]->version < restored_at_) {
     out_.warn_rate_limited(
-        now, next_warning_, "E_NO_NEWCOMERS",
+        now, next_warning_, HealthCode::kNoNewcomers,
         "refused a token from before the restore; start an existing node, or replace the token");
     return Fail(Rejection{RejectCode::kBusy,
                           "the hub was restored and may not know that this token is spent; start "
@@ -114,14 +115,14 @@ void EnrollmentServer::reject(Instant now, Session& session, const Rejection& re
   (void)sessions_.push_frame(session,
                              wire::Rejected{wire::FrameType::kJoin, reason.code, reason.text});
   if (reason.code == RejectCode::kInternal)
-    out_.warn_rate_limited(now, next_warning_, "E_NO_NEWCOMERS",
+    out_.warn_rate_limited(now, next_warning_, HealthCode::kNoNewcomers,
                            "cannot enroll a node with a valid token: " + reason.text);
 }
 
 void EnrollmentServer::finish(const PendingJoin& join) {
   const records::Membership& membership = join.membership;
   if (join.is_new) {
-    out_.notice(Notice::Level::kInfo, "",
+    out_.notice(Notice::Level::kInfo, {},
                 "enrolled " + membership.enrolled_name() + " " + membership.id().text() +
                     " with token " + records::short_id(membership.invitation->hash));
   }

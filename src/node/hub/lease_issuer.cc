@@ -649,7 +649,7 @@ std::optional<Membership> LeaseIssuer::reassign(Instant now, const Membership& l
   if (!lease) return std::nullopt;
   const auto next = sign(now, *lease);
   if (!next || !pin(now, *next)) return std::nullopt;
-  out_.warn_rate_limited(now, next_conflict_warning_, std::string(code_name(Errc::kNameClash)),
+  out_.warn_rate_limited(now, next_conflict_warning_, Errc::kNameClash,
                          winner.name + " has the name or address of " + loser.id().text() +
                              ", which is now " + next->enrolled_name() + " at " +
                              lease->ipv4.text());

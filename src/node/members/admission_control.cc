@@ -216,12 +216,11 @@ std::optional<Rejection> AdmissionControl::check_allowlist(const Session& sessio
 
 void AdmissionControl::report_rejection(Instant now, Session& session, const Rejection& reason) {
   if (reason.code == RejectCode::kNotAllowed) {
-    return warn_rate_limited(now, session, std::string(code_name(Errc::kDenied)),
-                             "rejected: " + reason.text);
+    return warn_rate_limited(now, session, Errc::kDenied, "rejected: " + reason.text);
   }
   // Hubs hand over the name of an ephemeral node at slightly different times.
   if (!reason.conflict || trust_.pins().ephemeral().contains(reason.conflict->holder)) return;
-  warn_rate_limited(now, session, "E_NAME_CLASH",
+  warn_rate_limited(now, session, Errc::kNameClash,
                     reason.conflict->value + " belongs to " + reason.conflict->holder.text() +
                         " and is claimed by " + reason.conflict->claimant.text());
 }

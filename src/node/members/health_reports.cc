@@ -2,6 +2,7 @@
 
 #include <functional>
 
+#include "base/problems.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -37,7 +38,7 @@ const HealthReports::Problems* HealthReports::problems_of(const Id& node) const 
   return config_.hub && report != received_.end() ? &report->second.problems : nullptr;
 }
 
-std::vector<Id> HealthReports::reporters_of(std::string_view code) const {
+std::vector<Id> HealthReports::reporters_of(const ProblemCode& code) const {
   std::vector<Id> out;
   for (const auto& [id, report] : received_) {
     if (std::ranges::count(report.problems, code, &wire::HealthProblem::code) > 0)

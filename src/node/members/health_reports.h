@@ -1,6 +1,7 @@
 // Exchanges HEALTH messages. Hubs receive a node's problems. Every connected peer receives the
 // routes that it does not forward, so that failover needs no hub. Only changes are sent.
 #pragma once
+#include "base/problems.h"
 #include "node/core/component.h"
 #include "proto/wire/health.h"
 
@@ -21,7 +22,7 @@ class HealthReports : Component {
   // The last report of this node or, on a hub, of any node. Null if there is none.
   const Problems* problems_of(const Id& node) const;
   // The nodes whose last report has a problem with this code. They may be offline by now.
-  std::vector<Id> reporters_of(std::string_view code) const;
+  std::vector<Id> reporters_of(const ProblemCode& code) const;
   // False without a connection to the router, because its last report may be obsolete.
   bool is_blocked(const Id& router, const Prefix& range) const;
 

@@ -1,3 +1,4 @@
+#include "base/problem_ids.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -80,7 +81,8 @@ TEST_F(HealthReportsTest, ReportsConvergeAfterOutagesAndRestarts) {
     victim->host->down = true;
     if (rng_.u64() % 2 == 0) {
       router.is_blocked ^= true;
-      router.problems.assign(rng_.u64() % 3, {"E_DISK", true, std::to_string(step), "hub a"});
+      router.problems.assign(rng_.u64() % 3,
+                             {HealthCode::kDisk, true, std::to_string(step), "hub a"});
     }
     run_seconds(std::array{0u, 20u, 700u}[rng_.u64() % 3]);
     victim->host->down = false;
@@ -97,13 +99,14 @@ TEST_F(HealthReportsTest, ReportsConvergeAfterOutagesAndRestarts) {
 
 TEST_F(HealthReportsTest, ManyProblemsOfOneKindDoNotHideAnother) {
   Reporter& router = routers_.front();
-  router.problems.assign(100, {"E_FORWARDING", false, std::string(5000, 'x')});
-  router.problems.push_back({"E_FORWARDING", false, "", "router \xff" + std::string(500, 'x')});
-  router.problems.push_back({"E_NAMES"});
+  router.problems.assign(100, {HealthCode::kForwarding, false, std::string(5000, 'x')});
+  router.problems.push_back(
+      {HealthCode::kForwarding, false, "", "router \xff" + std::string(500, 'x')});
+  router.problems.push_back({HealthCode::kNames});
   run_seconds(2);
   const auto& reported = *hub_->node->health().problems_of(router.id());
   ASSERT_EQ(reported.size(), wire::Health::kProblemsMax);
-  EXPECT_EQ(reported[1].code, "E_NAMES");
+  EXPECT_EQ(reported[1].code, HealthCode::kNames);
   EXPECT_TRUE(reported[2].subject.starts_with("router ?x"));
 }
 

@@ -1,3 +1,4 @@
+#include "base/problem_ids.h"
 #include "node/testing/administered_network.h"
 
 namespace ginnel::node {
@@ -13,7 +14,7 @@ class SightingServiceTest : public AdministeredNetwork {
   // So long that a page has room for only a few nodes.
   static HealthReports::Problems problems_of(const std::string& name) {
     return {wire::Health::kProblemsMax,
-            {"E_DISK", true, name + std::string(500, 'x'), "node " + name}};
+            {HealthCode::kDisk, true, name + std::string(500, 'x'), "node " + name}};
   }
 };
 

@@ -88,7 +88,7 @@ void DuplicateDetector::reject_duplicate(Instant now, Session& session) {
   next_warning = now + kDuplicateWarningInterval;
   (void)sessions_.push_frame(session, make_rejection("duplicate connecting from " + source));
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
-  out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDuplicateIdentity)),
+  out_.notice(Notice::Level::kWarning, Errc::kDuplicateIdentity,
               "duplicate identity for " + (peer ? peer->record.name : std::string("one node")) +
                   ": keeping the existing session, rejecting " + source);
 }
@@ -112,7 +112,7 @@ void DuplicateDetector::handle_duplicate_identity(Instant now, Session& session,
   // to the user.
   if (is_rejected) return session.hello.retry_soon(now);
   out_.warn_rate_limited(
-      now, session.next_notice, std::string(code_name(Errc::kDuplicateIdentity)),
+      now, session.next_notice, Errc::kDuplicateIdentity,
       "this node's identity is also in use on another machine: " + std::string(text));
 }
 

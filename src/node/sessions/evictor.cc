@@ -55,7 +55,7 @@ void Evictor::revalidate_sessions(Instant now) {
                                    : " needs a new lease";
     send_final_rejection(now, *session, rejection.code, rejection.text);
     evict(now, *session, {Errc::kUnreachable, "the peer" + reason, ""});
-    out_.notice(Notice::Level::kInfo, "", id.text() + reason + "; session closed");
+    out_.notice(Notice::Level::kInfo, {}, id.text() + reason + "; session closed");
   }
   // A hub that renews its own lease is welcome again.
   if (!to_evict.empty()) hub_client_.refresh_hubs(now);
@@ -76,7 +76,7 @@ void Evictor::evict_too_old(Instant now) {
     const Id id = *session->id;
     send_final_rejection(now, *session, RejectCode::kVersion, too_old_text(level));
     evict(now, *session, {Errc::kVersion, "the peer" + reason, "upgrade the peer"});
-    out_.notice(Notice::Level::kInfo, "", id.text() + reason + "; session closed");
+    out_.notice(Notice::Level::kInfo, {}, id.text() + reason + "; session closed");
   }
   if (!to_evict.empty()) hub_client_.refresh_hubs(now);
 }
@@ -91,7 +91,7 @@ void Evictor::evict_disallowed(Instant now) {
     send_final_rejection(now, *session, RejectCode::kNotAllowed,
                          id.text() + " is not on the allowlist");
     evict(now, *session, {Errc::kDenied, "peer is no longer allowed", ""});
-    out_.notice(Notice::Level::kInfo, "", id.text() + " is no longer allowed; session closed");
+    out_.notice(Notice::Level::kInfo, {}, id.text() + " is no longer allowed; session closed");
   }
   out_.forwarding_changed();
 }

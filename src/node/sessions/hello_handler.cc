@@ -90,7 +90,7 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
   const auto certificate = records::parse_certificate(hello.chain);
   if (certificate && !is_peer_newer) {
     // The certificate is not verified, so all unknown peers share one rate limit.
-    out_.warn_rate_limited(now, session.id ? session.next_notice : next_version_warning_, "",
+    out_.warn_rate_limited(now, session.id ? session.next_notice : next_version_warning_, {},
                            "refused " + certificate->id().text() +
                                ": its release of Ginnel is older than " +
                                requirement_of(records_.level()).release_text(),
@@ -213,9 +213,9 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
   std::string text = sender + " rejected this node: " + std::string(rejected->text);
   if (is_conflict) text += " and is claimed by " + self_.id.text();
   out_.warn_rate_limited(now, session.next_notice,
-                         is_conflict ? std::string(code_name(Errc::kNameClash))
-                         : denied    ? std::string(code_name(Errc::kDenied))
-                                     : "",
+                         is_conflict ? Errc::kNameClash
+                         : denied    ? Errc::kDenied
+                                     : ProblemCode(),
                          std::move(text));
   const bool is_for_address = rejected->code == RejectCode::kAddressTaken &&
                               rejected->frame_type == FrameType::kHello &&

@@ -1,5 +1,6 @@
 #include "node/sessions/work_meter.h"
 
+#include "base/problem_ids.h"
 #include "proto/wire/frame_traits.h"
 
 namespace ginnel::node {
@@ -170,7 +171,7 @@ void WorkMeter::report_offenders() {
     } else {
       sender = std::get<Id>(payer).text();
     }
-    out_.notice(Notice::Level::kWarning, "E_THROTTLED",
+    out_.notice(Notice::Level::kWarning, HealthCode::kThrottled,
                 sender + " keeps exceeding its budget for control work, and is being slowed down");
   }
 }

@@ -2,6 +2,7 @@
 #pragma once
 #include <functional>
 
+#include "base/problems.h"
 #include "node/sessions/authorization.h"
 #include "node/testing/impostor.h"
 #include "proto/path/wire.h"
@@ -282,7 +283,7 @@ class MessageFuzzer {
 
   void denied(Impostor& to) { to.send(acl::Denied{}); }
   void health(Impostor& to) {
-    to.send(wire::Health{{kAllIpv4}, {{"E_DISK", true, "text", "hub a"}}});
+    to.send(wire::Health{{kAllIpv4}, {{ProblemCode("E_DISK"), true, "text", "hub a"}}});
   }
   void sightings_request(Impostor& to) { to.send(wire::SightingsRequest{}); }
   void sightings(Impostor& to) { to.send(wire::Sightings{.nodes = {{random_identity().id()}}}); }

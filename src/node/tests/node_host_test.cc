@@ -128,7 +128,7 @@ TEST_F(NodeHostTest, ReportsWrongNetworkWithoutHandshake) {
   EXPECT_EQ(handshakes, 0);
   const auto notices = std::ranges::count_if(alice->events, [](const Event& event) {
     const auto* notice = std::get_if<Notice>(&event);
-    return notice && notice->code == "E_WRONG_NETWORK";
+    return notice && notice->code == Errc::kWrongNetwork;
   });
   EXPECT_EQ(notices, 1);
 }

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "base/problem_ids.h"
 #include "node/sessions/authorization.h"
 #include "proto/acl/messages.h"
 #include "proto/acl/testing/rules.h"
@@ -74,10 +75,11 @@ constexpr Address kExampleHost = Address::v4(192, 0, 2, 1);
 
 TEST(BodyVectors, Hubs) {
   expect_vector("RELAY_RATE", parse<RelayRate>, {2'000'000, 1'000'000});
-  expect_vector("HEALTH", parse<Health>, {{kAllIpv4}, {{"E_DISK", true, "text"}}});
-  expect_vector("HEALTH with a subject", parse<Health>, {{}, {{"E_DISK", true, "text", "hub a"}}});
+  expect_vector("HEALTH", parse<Health>, {{kAllIpv4}, {{HealthCode::kDisk, true, "text"}}});
+  expect_vector("HEALTH with a subject", parse<Health>,
+                {{}, {{HealthCode::kDisk, true, "text", "hub a"}}});
   expect_vector("SIGHTINGS_REQUEST", parse<SightingsRequest>, {node_id()});
-  const NodeSighting seen{hub_id(), true, false, 2, "1", {{{"E_DISK", true, "text"}}}};
+  const NodeSighting seen{hub_id(), true, false, 2, "1", {{{HealthCode::kDisk, true, "text"}}}};
   expect_vector("SIGHTINGS", parse<Sightings>, {std::nullopt, node_id(), {seen}});
   expect_vector("LINKS_REQUEST", parse<LinksRequest>, {});
   expect_vector("LINKS", parse<Links>,

@@ -109,12 +109,12 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
     if (renewal_time(now) <= wall(now) && is_improvement) reissue(now, *offer);
   } else if (regains_name) {
     reissue(now, *offer);
-    out_.notice(Notice::Level::kInfo, "", "this node is now " + self_.name);
+    out_.notice(Notice::Level::kInfo, {}, "this node is now " + self_.name);
   } else if (proves_conflict(
                  now, *offer,
                  records::Membership::from(std::span(list).subspan(offer->list().size())))) {
     reissue(now, *offer);
-    out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kNameClash)),
+    out_.notice(Notice::Level::kWarning, Errc::kNameClash,
                 "this node's name or address is taken; it is now " + self_.name + " at " +
                     self_.ipv4()->text());
   }
@@ -131,10 +131,10 @@ void CertificateManager::reallocate_address(Instant now) {
                !names_->clients().holds(candidate) && !any_covers(clients, Prefix::host(candidate));
       });
   if (!address)
-    return out_.notice(Notice::Level::kError, "E_ADDRESS_IN_USE",
+    return out_.notice(Notice::Level::kError, Errc::kAddressInUse,
                        "no free address in " + config_.overlay_v4.text());
   out_.notice(
-      Notice::Level::kInfo, "",
+      Notice::Level::kInfo, {},
       self_.ipv4()->text() + " is in use by another node; using " + address->text() + " instead");
   lost_addresses_.insert(*self_.ipv4());
   lease_to_self(now, *address);

@@ -1,4 +1,5 @@
 #include "node/trust/record_service.h"
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "proto/records/audit.h"
 #include "proto/records/codec.h"
@@ -40,8 +41,6 @@ bool has_new_format(const records::Record& record) {
   return record.body.index() >= records::kind_of<records::NetworkLevel>() ||
          records::required_level(record.body) > records::kBaseLevel;
 }
-
-constexpr const char* kUnreadableCode = "E_UNREADABLE";
 
 // Nobody signs anything when a trial of a policy ends unconfirmed, so an unreadable one counts only
 // for as long as any node could apply it; see NetworkRules::refresh().
@@ -254,7 +253,7 @@ void RecordService::log(const records::Record& record) {
     text = wire::derive_id(own_.network, Role::kPeer, record.signer).text() +
            " deregistered; name and address released";
   }
-  if (!text.empty()) out_.notice(Notice::Level::kInfo, "", std::move(text));
+  if (!text.empty()) out_.notice(Notice::Level::kInfo, {}, std::move(text));
 }
 
 void RecordService::handle_stored(std::uint64_t ticket) {
@@ -324,7 +323,7 @@ void RecordService::update_completeness() {
   loss_ = PolicyLoss::kNone;
   changes_.affects_trust = true;
   out_.store(kPolicyLossRecord, write_policy_loss(loss_));
-  out_.notice(Notice::Level::kInfo, "", "the access rules are recovered and apply again");
+  out_.notice(Notice::Level::kInfo, {}, "the access rules are recovered and apply again");
 }
 
 // The override names the whole set. A switch would also let every later record pass, and so would a
@@ -338,14 +337,14 @@ void RecordService::check_unreadable() {
   if (is_blocked() == was_blocked) return;
   changes_.affects_trust = true;
   if (is_blocked()) return emit(*incompleteness());
-  out_.notice(Notice::Level::kInfo, "",
+  out_.notice(Notice::Level::kInfo, {},
               "unreadable records no longer make this node deny all traffic");
 }
 
 std::optional<Notice> RecordService::ignored_records() const {
   if (is_blocked()) return std::nullopt;
   const auto warning = [&](const RecordPtr& record, const char* effect) {
-    return Notice{Notice::Level::kWarning, kUnreadableCode,
+    return Notice{Notice::Level::kWarning, HealthCode::kUnreadable,
                   describe_unreadable(authority_, *record) + effect, true};
   };
   if (const auto critical = critical_unreadable(authority_, clock_.wall); !critical.empty())
@@ -361,7 +360,7 @@ std::optional<Notice> RecordService::ignored_records() const {
 
 std::optional<Notice> RecordService::incompleteness() const {
   if (is_blocked()) {
-    return Notice{Notice::Level::kError, kUnreadableCode,
+    return Notice{Notice::Level::kError, HealthCode::kUnreadable,
                   describe_unreadable(authority_, *blocking_record_) +
                       "; all traffic is denied until this node is upgraded or the record is voided "
                       "(override code " +
@@ -370,7 +369,7 @@ std::optional<Notice> RecordService::incompleteness() const {
   }
   if (loss_ != PolicyLoss::kNone) {
     return Notice{
-        Notice::Level::kError, std::string(code_name(Errc::kFile)),
+        Notice::Level::kError, Errc::kFile,
         std::string(
             "the stored access rules or revocations were lost; all traffic is denied until ") +
             (config_.hub ? "another node or a newly applied policy replaces them"
@@ -378,7 +377,7 @@ std::optional<Notice> RecordService::incompleteness() const {
         true};
   }
   if (has_reached_checkpoint_) return std::nullopt;
-  return Notice{Notice::Level::kError, std::string(code_name(Errc::kDenied)),
+  return Notice{Notice::Level::kError, Errc::kDenied,
                 "this node has not yet received the network's access rules, tags and revocations; "
                 "all traffic is denied until a hub or peer sends them",
                 true};

@@ -11,6 +11,7 @@
 #include <set>
 #include <vector>
 
+#include "base/problems.h"
 #include "base/route_rule.h"
 #include "proto/wire/control_message.h"
 
@@ -23,7 +24,7 @@ struct HealthProblem {
   static constexpr std::size_t kTextBytesMax = 512;
   static constexpr std::size_t kSubjectBytesMax = 160;
 
-  std::string code;  // of A-Z, 0-9 and '_'
+  ProblemCode code;  // of A-Z, 0-9 and '_'
   bool is_error = false;
   std::string text{};
   std::string subject{};  // what is at fault
@@ -31,7 +32,8 @@ struct HealthProblem {
   // Subjects become labels of metrics, where one invalid UTF-8 sequence would spoil a whole scrape.
   static bool is_subject_character(char c) { return c >= ' ' && c <= '~'; }
   std::size_t bytes() const {
-    return 1 + 1 + code.size() + 2 + text.size() + (subject.empty() ? 0 : 1 + subject.size());
+    return 1 + 1 + code.name().size() + 2 + text.size() +
+           (subject.empty() ? 0 : 1 + subject.size());
   }
 
   static void layout(auto& codec, auto& x) {
@@ -42,8 +44,9 @@ struct HealthProblem {
     if (has_subject) codec(x.subject);
     codec.require(has_subject != x.subject.empty() && x.subject.size() <= kSubjectBytesMax);
     codec.require(std::ranges::all_of(x.subject, is_subject_character));
-    codec.require(!x.code.empty() && x.code.size() <= kCodeBytesMax);
-    codec.require(x.code.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") == x.code.npos);
+    codec.require(!x.code.empty() && x.code.name().size() <= kCodeBytesMax);
+    codec.require(x.code.name().find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") ==
+                  std::string::npos);
     codec.require(x.text.size() <= kTextBytesMax);
   }
   friend bool operator==(const HealthProblem&, const HealthProblem&) = default;

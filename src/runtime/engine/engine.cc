@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/drain.h"
+#include "base/problem_ids.h"
 #include "base/reader.h"
 #include "base/writer.h"
 #include "config/ports.h"
@@ -253,8 +254,7 @@ Result<node::PersistentState, Error> Engine::load_stored() {
   if (!loaded) return Fail(loaded.error());
   for (auto& [name, bytes] : loaded->repairs) store({name, std::move(bytes), kNoTicket});
   if (!loaded->problem.empty())
-    post_notice(
-        {node::Notice::Level::kError, std::string(code_name(Errc::kFile)), loaded->problem});
+    post_notice({node::Notice::Level::kError, Errc::kFile, loaded->problem});
   auto metadata = load_metadata();
   if (!metadata) return Fail(metadata.error());
   loaded->state.metadata = *std::move(metadata);
@@ -264,10 +264,10 @@ Result<node::PersistentState, Error> Engine::load_stored() {
 Result<store::Records, Error> Engine::load_metadata() {
   using Mode = store::MetadataFile::Mode;
   const Mode mode = resolver_mode_ == HubResolver::Mode::kInline ? Mode::kInline : Mode::kThread;
-  metadata_file_.emplace(
-      startup_state_.store.directory(), *loop_, mode, [this](const std::string& text) {
-        post_notice({node::Notice::Level::kError, std::string(code_name(Errc::kFile)), text});
-      });
+  metadata_file_.emplace(startup_state_.store.directory(), *loop_, mode,
+                         [this](const std::string& text) {
+                           post_notice({node::Notice::Level::kError, Errc::kFile, text});
+                         });
   return metadata_file_->load();
 }
 
@@ -501,7 +501,8 @@ void Engine::flush_metadata(store::MetadataFile::Done done) {
 }
 
 void Engine::post_disk_notice(node::Notice::Level level, std::string text) {
-  post_notice({level, level == node::Notice::Level::kInfo ? "" : "E_DISK", std::move(text)});
+  const bool is_over = level == node::Notice::Level::kInfo;
+  post_notice({level, is_over ? ProblemCode() : HealthCode::kDisk, std::move(text)});
 }
 
 // The notice is posted, because the core may not exist yet or may be busy.

@@ -31,7 +31,7 @@ Result<void, Error> Engine::listen_for_tcp() {
   const auto primary = tcp_transport_->listen({local(), hub.has_value(), true});
   if (!hub) return {};
   if (!primary) {
-    post_notice({node::Notice::Level::kWarning, std::string(code_name(primary.error().code)),
+    post_notice({node::Notice::Level::kWarning, primary.error().code,
                  primary.error().text + ": nodes without UDP cannot reach this hub on that port"});
   }
   for (const Endpoint& endpoint : hub->tcp) {

@@ -2,6 +2,7 @@
 // paging. Prints its URL.
 #include <cstdio>
 
+#include "base/problem_ids.h"
 #include "daemon/api/node_selection.h"
 #include "daemon/web_ui/web_server.h"
 #include "local_api/doc/paths.h"
@@ -72,7 +73,8 @@ class SyntheticHub {
                      .tags = {{"site", "s" + std::to_string(i % 40)}},
                      .version = "simulated"};
     if (is_online) row.health.emplace();
-    if (i % 100 == 50) row.health->push_back({"E_DISK", "error", "cannot write to the disk"});
+    if (i % 100 == 50)
+      row.health->push_back({HealthCode::kDisk, Severity::kError, "cannot write to the disk"});
     rows_.push_back(std::move(row));
     status_.peers.push_back(std::move(peer));
   }

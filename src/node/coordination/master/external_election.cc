@@ -17,9 +17,9 @@ void ElectionManager::set_external_leader(Instant now, const raft::ExternalLeade
 // not: a cluster that is out of space still renews the lease, but issues no tokens.
 void ElectionManager::set_external_error(Instant now, Error error) {
   if (error.code == Errc::kDenied) {
-    out_.warn_rate_limited(now, next_rejection_warning_, "E_NO_QUORUM", error.text);
+    out_.warn_rate_limited(now, next_rejection_warning_, Errc::kNoQuorum, error.text);
   } else if (!external_ || external_->until <= now) {
-    out_.warn_rate_limited(now, next_external_warning_, "E_NO_QUORUM", error.text);
+    out_.warn_rate_limited(now, next_external_warning_, Errc::kNoQuorum, error.text);
   }
   external_error_ = std::move(error);
 }
@@ -90,7 +90,7 @@ void ElectionManager::handle_external_leader(Instant now, Session& session, Cons
   if (!leader || !session.id->is_hub()) return;
   if (config_.hub) {
     if (config_.hub->external_master) return;
-    return warn_rate_limited(now, session, "E_CONFIG_VALUE",
+    return warn_rate_limited(now, session, Errc::kConfigValue,
                              "another hub elects the Master through etcd but this one does not; "
                              "set hub.etcd on all hubs");
   }

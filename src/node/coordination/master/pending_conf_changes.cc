@@ -57,7 +57,7 @@ void ElectionManager::handle_duplicate_identity(Instant now, const Id& id) {
   if (already_pending) return pump(now);
   const Peer* peer = directory_.find(id);
   const std::string name = peer ? peer->record.name : id.text();
-  out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDuplicateIdentity)),
+  out_.notice(Notice::Level::kWarning, Errc::kDuplicateIdentity,
               name + " no longer votes because two machines share its identity",
               hints::kStopCloneAndPromote, {name});
   pump(now);

@@ -140,7 +140,7 @@ void HubClient::detect_move(Session& hub) {
   }
   dialer.moved_from = before;
   const Peer* known = directory_.find(*hub.id);
-  out_.notice(Notice::Level::kInfo, "",
+  out_.notice(Notice::Level::kInfo, {},
               (known ? known->record.name : hub.id->text()) + " moved from " + before->text() +
                   " to " + at.text());
 }
@@ -204,7 +204,7 @@ void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstByt
     hub.wrong_network = true;
   } else {
     out_.notice(
-        Notice::Level::kWarning, "",
+        Notice::Level::kWarning, {},
         "hub " + from.text() + ": " + (record ? "not a hub certificate" : record.error().text));
   }
 }

@@ -97,7 +97,7 @@ void HubClient::report_diagnoses(Instant now) {
     if (hub.diagnosis) errors.emplace(hub.name.empty() ? hub.endpoint : hub.name, *hub.diagnosis);
   }
   for (const Error& error : diagnosis_tracker_.update(now, errors)) {
-    emit(Notice{Notice::Level::kWarning, std::string(code_name(error.code)), error.text, true});
+    emit(Notice{Notice::Level::kWarning, error.code, error.text, true});
   }
   const Nanoseconds interval = std::max(kStunProbeInterval, idle_.discovery_backoff());
   if (errors.empty() || (last_stun_probe_ && now - *last_stun_probe_ < interval)) return;

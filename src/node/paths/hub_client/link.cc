@@ -340,7 +340,7 @@ void HubClient::remove_link(Instant now, Session& session) {
   mark_lost(now, session);
   session.has_key_pair = has_key_pair;
   sessions_.remove_hub_link(session);
-  warn_rate_limited(now, session, "",
+  warn_rate_limited(now, session, {},
                     "hub " + session.key.base64() + " presented a peer certificate");
 }
 

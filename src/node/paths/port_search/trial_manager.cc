@@ -429,7 +429,7 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
     idle_.record_use(now);  // ends the backoff of handshakes
     for (int i = 0; i < kKeptFrames; ++i)
       send(now, session, direct, run.trial.frame(TrialStep::kKept));
-    out_.notice(Notice::Level::kInfo, "",
+    out_.notice(Notice::Level::kInfo, {},
                 "moved to a new source port, because the UDP flow to " + direct.endpoint.text() +
                     " was " + (result.trains > 0 ? "throttled" : "blocked"));
   }

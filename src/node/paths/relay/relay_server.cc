@@ -92,7 +92,7 @@ void RelayServer::send_rate_advice(Instant now, const relay::RateUpdate& advice)
   const Peer* peer = directory_.find(to->first);
   if (!peer || now < next_rate_notice_) return;
   next_rate_notice_ = now + kRateNoticeInterval;
-  out_.notice(Notice::Level::kInfo, "",
+  out_.notice(Notice::Level::kInfo, {},
               (config_.hub ? "hub.relay_rate limits " : "relay.rate limits ") + peer->record.name +
                   " to " + std::to_string(advice.bytes_per_second / 125) + " kbit/s");
 }

@@ -111,7 +111,7 @@ void TransportManager::log_mode(Instant now, const Session& hub, Link& link) {
   if (!known || link.logged_mode == link.mode || now - link.since < kModeLogDelay) return;
   link.logged_mode = link.mode;
   const std::string reason(path::reason_text(reason_of_mode(link.mode)));
-  out_.notice(Notice::Level::kInfo, "",
+  out_.notice(Notice::Level::kInfo, {},
               known->record.name + " is connected over " +
                   (link.mode == Mode::kUdp ? "UDP again" : "TCP: " + reason));
 }

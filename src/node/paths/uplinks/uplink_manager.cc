@@ -222,7 +222,7 @@ void UplinkManager::move_to(Instant now, std::size_t index, path::Verdict verdic
   for (Entry& entry : entries_) entry.confirmed_at.reset();
   explanation_.record(verdict);
   local_endpoints_.set_uplinks(local_endpoints_.uplinks(), index);
-  out_.notice(Notice::Level::kInfo, "",
+  out_.notice(Notice::Level::kInfo, {},
               "using uplink " + local_endpoints_.uplinks()[index].name + ": " +
                   std::string(path::verdict_text(verdict)));
 }

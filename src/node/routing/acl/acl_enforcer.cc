@@ -36,7 +36,7 @@ void AclEnforcer::set_local_rules(acl::Rules rules) {
 void AclEnforcer::handle_renamed(const std::string& old_name) {
   const auto uses_old_name = [&](const acl::Rule& rule) { return rule.has_name(old_name); };
   if (std::ranges::none_of(local_rules_, uses_old_name)) return;
-  out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kDenied)),
+  out_.notice(Notice::Level::kWarning, Errc::kDenied,
               "this node was renamed to " + self_.name +
                   ", but [[allow]] in ginnel.toml still refers to " + old_name,
               hints::kUpdateLocalRules);
@@ -239,7 +239,7 @@ void AclEnforcer::notify(const Id& peer, const acl::Denied& denied) {
 // Logged as info, since a denial is normal operation.
 bool AclEnforcer::log_denial(Instant now, const std::string& peer, const std::string& text) {
   if (!log_.record(now, peer, text)) return false;
-  out_.notice(Notice::Level::kInfo, std::string(code_name(Errc::kDenied)), text);
+  out_.notice(Notice::Level::kInfo, Errc::kDenied, text);
   return true;
 }
 
@@ -261,7 +261,7 @@ void AclEnforcer::handle_timeout(Instant now) {
   if (network_.rollback_at() && *network_.rollback_at() <= now) network_.refresh(now);
   if (const std::uint64_t count = log_.take_suppressed(now)) {
     out_.notice(
-        Notice::Level::kInfo, std::string(code_name(Errc::kDenied)),
+        Notice::Level::kInfo, Errc::kDenied,
         "denials omitted from the log in the last minute: at least " + std::to_string(count));
   }
   if (!access_policy()) return;

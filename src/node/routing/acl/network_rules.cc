@@ -72,12 +72,12 @@ void NetworkRules::refresh(Instant now) {
   if (denies_all()) {
     active_ = acl::Rules(1);
   } else if ((latest_ != before || in_effect_ != was_in_effect) && !was_rolled_back_) {
-    out_.notice(Notice::Level::kInfo, "",
+    out_.notice(Notice::Level::kInfo, {},
                 "policy updated: " + format_rule_count(active_) +
                     (rollback_at_ ? ", pending confirmation" : ""));
   } else if (was_pending && !rollback_at_) {
     out_.notice(
-        Notice::Level::kInfo, "",
+        Notice::Level::kInfo, {},
         "policy change not confirmed; rolled back (" + format_rule_count(active_) + " in effect)");
   }
   reserved_names_ = policy_.names();

@@ -34,10 +34,10 @@ void Connector::handle_hubs_changed(Instant now, bool has_online_hub) {
   if (std::exchange(stopped_, lost) == lost) return;
   out_.paths_changed();
   if (lost) {
-    return out_.notice(Notice::Level::kWarning, std::string(code_name(Errc::kHubUnreachable)),
+    return out_.notice(Notice::Level::kWarning, Errc::kHubUnreachable,
                        "all hubs unreachable: peer traffic suspended (network.when_hubs_lost)");
   }
-  out_.notice(Notice::Level::kInfo, "", "hub reachable again: peer traffic resumed");
+  out_.notice(Notice::Level::kInfo, {}, "hub reachable again: peer traffic resumed");
   for (const auto& [handle, session] : sessions_.all()) wake(*session);
   connect_to_all(now);
 }

@@ -40,8 +40,7 @@ wireguard::PeerConfig make_client_peer_config(WgClientConfig& client) {
 void WgClientManager::start(Instant now, std::vector<WgClientConfig> configured) {
   for (WgClientConfig& client : configured) {
     if (const auto added = add(now, std::move(client)); !added) {
-      out_.notice(Notice::Level::kError, std::string(code_name(added.error().code)),
-                  added.error().text);
+      out_.notice(Notice::Level::kError, added.error().code, added.error().text);
     }
   }
 }
@@ -94,7 +93,7 @@ void WgClientManager::update_tunnels(Instant now) {
     if (!is_current) stale.push_back(session);
   }
   for (const Session* session : stale) {
-    out_.notice(Notice::Level::kInfo, "", "removed WireGuard client " + session->wg_client->name);
+    out_.notice(Notice::Level::kInfo, {}, "removed WireGuard client " + session->wg_client->name);
     session_control_->drop_session(session->handle,
                                    {Errc::kUnreachable, "the peer was revoked", ""});
   }

@@ -1,4 +1,5 @@
 // The allowlist, connection policies, and session key rotation under traffic.
+#include "base/problems.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -15,7 +16,7 @@ class ConnectionPolicyTest : public NodeTest {
   void run_for(Nanoseconds time) {
     wire_.run(time, [] { return false; });
   }
-  static bool has_notice(const TestNode& node, std::string_view code) {
+  static bool has_notice(const TestNode& node, const ProblemCode& code) {
     return std::ranges::any_of(node.events, [&](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
       return notice && notice->code == code;
@@ -67,8 +68,8 @@ TEST_F(ConnectionPolicyTest, HubEnforcesAllowlistChanges) {
   run_for(15s);
   EXPECT_TRUE(sees_online(*hub_, "alice"));
   EXPECT_EQ(hub_->node->resolve("bob").error().code, Errc::kDenied);
-  EXPECT_TRUE(has_notice(*bob, "E_DENIED"));
-  EXPECT_TRUE(has_notice(*hub_, "E_DENIED"));
+  EXPECT_TRUE(has_notice(*bob, Errc::kDenied));
+  EXPECT_TRUE(has_notice(*hub_, Errc::kDenied));
   EXPECT_FALSE(sees_online(*alice, "bob"));
   hub_->node->set_allowed(wire_.now(), std::vector{alice_id, bob_id});
   EXPECT_TRUE(
@@ -88,8 +89,8 @@ TEST_F(ConnectionPolicyTest, EmptyAllowlistPermitsOnlyHub) {
   ASSERT_TRUE(alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("hi")));
   run_for(5s);
   EXPECT_TRUE(bob->messages.empty());
-  EXPECT_TRUE(has_notice(*bob, "E_DENIED"));
-  EXPECT_TRUE(has_notice(*alice, "E_DENIED"));
+  EXPECT_TRUE(has_notice(*bob, Errc::kDenied));
+  EXPECT_TRUE(has_notice(*alice, Errc::kDenied));
   EXPECT_EQ(bob->node->resolve("alice").error().code, Errc::kDenied);
   ASSERT_TRUE(hub_->node->messages().send(wire_.now(), "bob", "chat", bytes_of("from the hub")));
   EXPECT_TRUE(wire_.run(2s, [&] { return bob->messages.size() == 1; }));
@@ -129,7 +130,7 @@ TEST_F(ConnectionPolicyTest, SuspendsAndResumesTrafficWithHub) {
   run_for(3s);
   hub_->host->down = true;
   run_for(15s);
-  EXPECT_TRUE(has_notice(*alice, "E_HUB_UNREACHABLE"));
+  EXPECT_TRUE(has_notice(*alice, Errc::kHubUnreachable));
   (void)alice->node->messages().send(wire_.now(), "bob", "chat", bytes_of("during"));
   (void)bob->node->messages().send(wire_.now(), "alice", "chat", bytes_of("during"));
   run_for(10s);
@@ -210,7 +211,7 @@ TEST_F(ConnectionPolicyTest, RejectsOldCertificateAfterRotation) {
   const auto thief = start(std::move(config), std::move(stolen), next_endpoint(), 9);
   run_for(10s);
   EXPECT_FALSE(thief->node->hub_client().has_all_hubs());
-  EXPECT_TRUE(has_notice(*thief, "E_CERTIFICATE"));
+  EXPECT_TRUE(has_notice(*thief, Errc::kCertificate));
   EXPECT_TRUE(sees_online(*hub_, "alice"));
   EXPECT_TRUE(alice->node->hub_client().has_all_hubs());
 }
@@ -228,7 +229,7 @@ TEST_F(ConnectionPolicyTest, RestartedHubRejectsOldCertificate) {
   const auto thief = start(alice->config, std::move(stolen), next_endpoint(), 9);
   run_for(10s);
   EXPECT_FALSE(thief->node->hub_client().has_all_hubs());
-  EXPECT_TRUE(has_notice(*thief, "E_CERTIFICATE"));
+  EXPECT_TRUE(has_notice(*thief, Errc::kCertificate));
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
 // Error reporting for enrollments that fail despite a valid token.
+#include "base/problem_ids.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -9,7 +10,7 @@ class EnrollmentErrorTest : public NodeTest {
   std::string token(std::uint32_t uses = 1) {
     return hub_->node->admin().invite(wire_.now(), {.uses = uses}).value();
   }
-  std::vector<std::string> notices(std::string_view code) const {
+  std::vector<std::string> notices(const ProblemCode& code) const {
     std::vector<std::string> out;
     for (const Event& event : hub_->events) {
       const auto* notice = std::get_if<Notice>(&event);
@@ -33,8 +34,8 @@ TEST_F(EnrollmentErrorTest, ReportsAddressExhaustionOnBothSides) {
   }
   ASSERT_TRUE(rejected);
   EXPECT_TRUE(rejected->text.starts_with("no free address in 10.66.0.0/30")) << rejected->text;
-  ASSERT_EQ(notices("E_NO_NEWCOMERS").size(), 1u);
-  EXPECT_TRUE(notices("E_NO_NEWCOMERS")[0].ends_with(rejected->text));
+  ASSERT_EQ(notices(HealthCode::kNoNewcomers).size(), 1u);
+  EXPECT_TRUE(notices(HealthCode::kNoNewcomers)[0].ends_with(rejected->text));
 
   ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), "n0"));
   LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);

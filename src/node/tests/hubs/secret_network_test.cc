@@ -1,4 +1,5 @@
 // Shared-secret networks, where knowing the secret is what makes a node a member.
+#include "base/problems.h"
 #include "node/testing/network.h"
 #include "proto/wire/signing.h"
 
@@ -43,7 +44,7 @@ class SecretNetwork : public NodeTest {
   std::shared_ptr<TestNode> start_peer(const std::string& name) {
     return start_member(make_member(name, Role::kPeer, {}));
   }
-  static std::vector<std::string> notices(const TestNode& node, std::string_view code) {
+  static std::vector<std::string> notices(const TestNode& node, const ProblemCode& code) {
     std::vector<std::string> out;
     for (const Event& event : node.events) {
       const auto* notice = std::get_if<Notice>(&event);
@@ -196,7 +197,7 @@ TEST_F(SecretNetwork, ReportsNameConflictWithBothIds) {
   const auto other = start_peer("alice");
   run_for(5s);
   for (const TestNode* node : {hub_.get(), other.get()}) {
-    const auto texts = notices(*node, "E_NAME_CLASH");
+    const auto texts = notices(*node, Errc::kNameClash);
     ASSERT_FALSE(texts.empty());
     EXPECT_NE(texts.front().find(alice->node->self().id.text()), std::string::npos);
     EXPECT_NE(texts.front().find(other->node->self().id.text()), std::string::npos);

@@ -7,6 +7,7 @@
 // Run with --gtest_output=json to see what each flood costs.
 #include <ctime>
 
+#include "base/problem_ids.h"
 #include "base/testing/sweep.h"
 #include "crypto/testing/memo.h"
 #include "node/coordination/kv/simulated_backend.h"
@@ -176,7 +177,7 @@ class FloodTest : public NodeTest {
     for (const auto& node : {hub_, alice_, bystanders_.front()}) {
       for (const Event& event : node->events) {
         const auto* notice = std::get_if<Notice>(&event);
-        if (!notice || notice->code != "E_THROTTLED") continue;
+        if (!notice || notice->code != HealthCode::kThrottled) continue;
         EXPECT_TRUE(notice->text.starts_with(culprit)) << notice->text;
         ++count;
       }
@@ -516,7 +517,8 @@ TEST_F(HubFlood, VotersThatHaveExhaustedTheirBudgetsStillElectTheMaster) {
 
   flood_each_other(20s);
   ASSERT_TRUE(std::ranges::any_of(machines_[hubs[0]]->events, [](const Event& event) {
-    return std::holds_alternative<Notice>(event) && std::get<Notice>(event).code == "E_THROTTLED";
+    return std::holds_alternative<Notice>(event) &&
+           std::get<Notice>(event).code == HealthCode::kThrottled;
   }));
   stop(hubs.back());
   flood_each_other(5s);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/problems.h"
 #include "node/core/identity/epoch.h"
 #include "node/testing/network.h"
 
@@ -20,7 +21,7 @@ class IncarnationTest : public NodeTest {
     return start(config_, alice_identity_.clone(), at, next_epoch({}, wall()), stored);
   }
   static bool online(const TestNode& node) { return node.node->hub_client().has_all_hubs(); }
-  static std::ptrdiff_t count_notices(const TestNode& node, std::string_view code) {
+  static std::ptrdiff_t count_notices(const TestNode& node, const ProblemCode& code) {
     return std::ranges::count_if(node.events, [&](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
       return notice && notice->code == code;
@@ -146,7 +147,7 @@ TEST_F(IncarnationTest, OriginalWinsOverCloneAndBothAreWarned) {
   EXPECT_EQ(copy->node->status().snapshot(wire_.now()).hubs.front().diagnosis->code,
             Errc::kDuplicateIdentity);
   for (const auto& node : {first, copy, hub_})
-    EXPECT_GE(count_notices(*node, "E_DUPLICATE_IDENTITY"), 1);
+    EXPECT_GE(count_notices(*node, Errc::kDuplicateIdentity), 1);
 }
 
 TEST_F(IncarnationTest, OriginalWinsDespiteLostChallenge) {
@@ -158,7 +159,7 @@ TEST_F(IncarnationTest, OriginalWinsDespiteLostChallenge) {
     return to == at_ && wire_.now() < until;
   };
   EXPECT_FALSE(wire_.run(5s, [&] { return online(*copy); }));
-  EXPECT_GE(count_notices(*hub_, "E_DUPLICATE_IDENTITY"), 1);
+  EXPECT_GE(count_notices(*hub_, Errc::kDuplicateIdentity), 1);
 }
 
 TEST_F(IncarnationTest, CloneTakesOverWhenOriginalDies) {
@@ -195,7 +196,7 @@ TEST_F(IncarnationTest, CloneWithoutHubGetsPeerSessionOnlyAfterOriginalDies) {
   EXPECT_EQ(first->messages.size(), 320u);
   EXPECT_TRUE(copy->messages.empty());
   for (const auto& node : {first, copy, bob})
-    EXPECT_GE(count_notices(*node, "E_DUPLICATE_IDENTITY"), 1);
+    EXPECT_GE(count_notices(*node, Errc::kDuplicateIdentity), 1);
   first->host->down = true;
   send(120);
   EXPECT_FALSE(copy->messages.empty());
@@ -217,7 +218,7 @@ TEST_F(IncarnationTest, ClonedHubDoesNotCapturePeers) {
   EXPECT_TRUE(online(*alice));
   EXPECT_EQ(alice->node->status().snapshot(wire_.now()).hubs.front().endpoint, kHubEndpoint.text());
   for (const auto& node : {alice, copy, hub_})
-    EXPECT_GE(count_notices(*node, "E_DUPLICATE_IDENTITY"), 1);
+    EXPECT_GE(count_notices(*node, Errc::kDuplicateIdentity), 1);
 }
 
 // Admitting the clone resets the original's KCP streams without its knowledge, so it must not
@@ -254,7 +255,7 @@ TEST_F(IncarnationTest, RestartAtNewAddressIsNotADuplicate) {
   first->host->down = true;
   const auto second = start_alice(next_endpoint());
   EXPECT_TRUE(wire_.run(2s, [&] { return online(*second); }));
-  EXPECT_EQ(count_notices(*hub_, "E_DUPLICATE_IDENTITY"), 0);
+  EXPECT_EQ(count_notices(*hub_, Errc::kDuplicateIdentity), 0);
 }
 
 }  // namespace
