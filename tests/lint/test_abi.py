@@ -15,6 +15,7 @@ COMPATIBLE = [
     (r"(\} ginnel_options;)", r"int64_t added; \1"),
     (r"(\} ginnel_hub;)", r"const char* added; int more; \1"),
     (r"(\} ginnel_code;)", r", GINNEL_E_ADDED = 999 \1"),
+    (r"(  kStartDaemon = 100,)", r"  kAdded = 99,\n\1"),
     (r"(GINNEL_EXPORT void ginnel_run)", r"GINNEL_EXPORT int ginnel_added(ginnel_node* node);\n\1"),
 ]
 INCOMPATIBLE = {
@@ -28,6 +29,8 @@ INCOMPATIBLE = {
     "field in the tail padding": [(r"(\} ginnel_endpoint;)", r"int added; \1")],
     "struct without a size": [(r"(\} ginnel_tuning;)", r"int64_t added; \1")],
     "error number": [(r"GINNEL_E_USAGE = 1", "GINNEL_E_USAGE = 999")],
+    "remedy's number": [(r"kStartDaemon = 100", "kStartDaemon = 99")],
+    "remedy's name": [(r"kStartDaemon =", "kRunDaemon =")],
     "constant": [(r"(#define GINNEL_SOCKET_PATH_SIZE) 108", r"\1 256")],
 }
 
@@ -42,7 +45,8 @@ def baseline(tmp_path_factory):
 def check(baseline, tmp_path, changes):
     include = shutil.copytree(SOURCE_DIR / "include", tmp_path / "include")
     for pattern, replacement in changes:
-        (header,) = [path for path in include.glob("ginnel/*_c.h") if re.search(pattern, path.read_text())]
+        (header,) = [path for path in include.glob("ginnel/*.h")
+                     if path.name.endswith(("_c.h", "remedy.h")) and re.search(pattern, path.read_text())]
         header.write_text(re.sub(pattern, replacement, header.read_text(), count=1))
     return subprocess.run([TOOL, "--baseline", baseline, "--include", include], capture_output=True, text=True)
 
