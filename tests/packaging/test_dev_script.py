@@ -12,7 +12,7 @@ from support import SOURCE_DIR, TESTS_DIR
 
 FAKES = {
     "ninja": 'echo "ninja $*"; exit ${NINJA_EXIT:-0}',
-    "cmake": "exit ${CMAKE_EXIT:-0}",
+    "cmake": '[ "$1" != --preset ] || mkdir -p "build/$2"; exit ${CMAKE_EXIT:-0}',
     "dpkg-query": 'echo "${DPKG_STATUS:-ok installed}"',
     "apt-get": 'echo "apt-get $*"; exit ${APT_EXIT:-0}',
     "id": "echo ${FAKE_UID:-0}",
@@ -73,6 +73,48 @@ def test_it_builds_without_apt(dev):
 def test_only_demos_with_namespaces_use_sudo(dev):
     assert "sudo build/debug/ginnel-demo" in dev("demo", FAKE_UID="1000").stdout
     assert "sudo" not in dev("demo --loopback", FAKE_UID="1000").stdout
+
+
+@pytest.fixture
+def project(tmp_path):
+    """Runs ./dev with the real tools, in a tiny project."""
+    for name in ("dev", "CMakePresets.json"):
+        shutil.copy(SOURCE_DIR / name, tmp_path)
+    (tmp_path / "tools").symlink_to(SOURCE_DIR / "tools")
+    return lambda *arguments: execute(tmp_path, "./dev", *arguments, GINNEL_NO_APT="1", CCACHE_DIR=tmp_path / "ccache")
+
+
+def write_files(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(textwrap.dedent(text))
+
+
+@pytest.mark.requires("clang++", "cmake", "ninja")
+@pytest.mark.parametrize("value", ["1", "1 + 0"], ids=["same_text", "new_text"])
+def test_a_header_that_is_upgraded_during_a_build_is_precompiled_again(tmp_path, project, value):
+    header = "template <class T> T f() {{ return {}; }}"
+    write_files(tmp_path, {
+        "system/lib.h": header.format(1),
+        "upgraded.h": header.format(value),
+        "empty.cc": "",
+        "main.cc": "int main() { return f<int>() - 1; }",
+        "CMakeLists.txt": """
+            cmake_minimum_required(VERSION 3.25)
+            project(tiny CXX)
+            include_directories(SYSTEM system)
+            add_library(pch OBJECT empty.cc)
+            target_precompile_headers(pch PRIVATE <lib.h>)
+            add_custom_target(upgrade cp -p upgraded.h system/lib.h WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+            add_dependencies(upgrade pch)
+            add_executable(main main.cc)
+            target_precompile_headers(main REUSE_FROM pch)"""})
+    os.utime(tmp_path / "system/lib.h", (1000, 1000))
+    os.utime(tmp_path / "upgraded.h", (2000, 2000))
+    assert project("build", "debug", "upgrade").returncode == 0
+    result = project("build", "debug", "main")
+    assert result.returncode == 0, result.stdout
+    assert "no work to do" in project("build", "debug", "main").stdout
 
 
 def run_tests(tmp_path, pattern, **variables):
