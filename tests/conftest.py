@@ -2,6 +2,8 @@
 import contextlib
 import functools
 import os
+import re
+import shutil
 import subprocess
 import tempfile
 from pathlib import Path
@@ -13,6 +15,7 @@ pytest.register_assert_rewrite("support")
 from support import FORCED_SETTINGS, SOURCE_DIR, TESTS_DIR  # noqa: E402
 from support.daemon import join, start_hub  # noqa: E402
 from support.isolation import kill_children, mount_namespace, network_namespace  # noqa: E402
+from support.mesh import mesh_workdirs  # noqa: E402
 
 LAB_REQUIREMENTS = ("tun", "ip", "nft", "conntrack", "ping", "sysctl")
 LOG_TAIL_LINES = 15
@@ -55,15 +58,34 @@ def pytest_collection_modifyitems(items):
             item.add_marker(pytest.mark.skip(reason=reason))
 
 
+def logs_in(directory):
+    return sorted([*directory.glob("*.log"), *directory.glob("*/*.log")])
+
+
+def keep_logs(item, directories):
+    """Copies the logs of a failed test into the build directory, and returns their new location."""
+    kept = Path(item.config.getoption("build_dir"), "failed", item.path.stem, re.sub(r"[^\w.-]", "_", item.name)[:200])
+    shutil.rmtree(kept, ignore_errors=True)
+    for directory in directories:
+        for log in logs_in(directory):
+            with contextlib.suppress(OSError):  # the test's own failure matters more
+                copy = kept / log.relative_to(directory.parent)
+                copy.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(log, copy)
+    return kept
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item):
     """Attaches daemon logs to failures, and turns skips into failures if GINNEL_NO_SKIP=1."""
     report = (yield).get_result()
     if report.failed:
-        for directory in filter(None, map(item.funcargs.get, ("module_workdir", "workdir"))):
-            for log in sorted([*Path(directory).glob("*.log"), *Path(directory).glob("*/*.log")]):
+        workdirs = [Path(path) for path in map(item.funcargs.get, ("module_workdir", "workdir")) if path]
+        for directory in workdirs:
+            for log in logs_in(directory):
                 tail = log.read_text(errors="replace").splitlines()[-LOG_TAIL_LINES:]
                 report.sections.append((log.name, "\n".join(tail)))
+        report.sections.append(("complete logs", str(keep_logs(item, workdirs + mesh_workdirs()))))
     elif report.skipped and not hasattr(report, "wasxfail") and os.environ.get("GINNEL_NO_SKIP") == "1":
         report.outcome = "failed"
         report.longrepr = f"{report.longrepr[2]} (not allowed with GINNEL_NO_SKIP=1)"

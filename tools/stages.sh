@@ -6,6 +6,7 @@ trap 'rm -rf "$stage_logs"' EXIT
 passed=0 failed=0
 
 # stage NAME COMMAND...: counts the totals on the command's last line, or else one test.
+# The output of a failed stage is kept in build/failed.
 stage() {
   local name=$1 start=$SECONDS status
   echo "== $name"
@@ -20,6 +21,7 @@ stage() {
   echo "== $name: $((SECONDS - start)) s"
   if [ "$status" -ne 0 ]; then
     { echo "== failed: $name" && grep -a -m 12 FAILED "$stage_logs/output"; } >>"$stage_logs/failures"
+    mkdir -p build/failed && cp "$stage_logs/output" "build/failed/${name// /-}.log"
   fi
   return "$status"
 }

@@ -31,3 +31,10 @@ jobs:
           restore-keys: ccache-
       - run: git config --global --add safe.directory "$PWD"
       - run: ./dev ci
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed
+          path: |
+            build/failed
+            build/*/failed

@@ -33,6 +33,13 @@ jobs:
       - if: matrix.job == 'wheel'
         run: apt-get install -y pipx && PIPX_BIN_DIR=/usr/local/bin pipx install auditwheel
       - run: ./dev nightly ${{ matrix.job }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: failed-${{ matrix.job }}
+          path: |
+            build/failed
+            build/*/failed
 
   workflows:
     runs-on: ubuntu-24.04

@@ -122,6 +122,7 @@ def run_tests(tmp_path, pattern, **variables):
         add_test(unbuilt no-such-program)
         add_test(unmet "{SOURCE_DIR}/tests/require" sh no-such-program -- true)
         add_test(reported sh -c [[eval "${{ASAN_OPTIONS%%:*}}"; echo "ERROR: leak" >$log_path.1]])
+        add_test(verbose sh -c "seq 300000; exit 1")
         set_tests_properties(unmet PROPERTIES SKIP_RETURN_CODE 77)""")
     return execute(tmp_path, SOURCE_DIR / "tools/run-tests", ".", "-R", pattern, **variables)
 
@@ -138,6 +139,22 @@ def test_a_skip_fails_in_ci(tmp_path):
 
 def test_a_sanitizer_report_fails_a_run_whose_tests_pass(tmp_path):
     assert run_tests(tmp_path, "reported").stdout.endswith("1 passed, 1 failed\n")
+
+
+def test_the_complete_output_of_a_failure_is_kept(tmp_path):
+    assert "failed/verbose.log" in run_tests(tmp_path, "verbose").stdout
+    assert len((tmp_path / "failed/verbose.log").read_text().split()) == 300000
+
+
+def test_the_daemon_logs_of_a_failure_are_kept(tmp_path):
+    write_files(tmp_path, {"test_sample.py": """
+        def test_fails(workdir):
+            with open(f"{workdir}/hub.log", "w") as log:
+                log.write("line\\n" * 100)
+            assert False"""})
+    execute(tmp_path, sys.executable, "-m", "pytest", "-c", TESTS_DIR / "pytest.ini", "-p", "conftest",
+            "--build-dir=.", "test_sample.py", PYTHONPATH=TESTS_DIR)
+    assert [log.read_text() for log in tmp_path.glob("failed/test_sample/test_fails/*/hub.log")] == ["line\n" * 100]
 
 
 def test_an_unknown_or_unbuilt_test_fails(tmp_path):

@@ -18,6 +18,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from support import FORCED_SETTINGS
 from support.lab import World
@@ -27,6 +28,7 @@ READY_SECONDS = 40  # from `up` until `status` answers
 STOP_SECONDS = 20  # for a graceful shutdown
 JOIN_SECONDS = 40
 PORT = 7700
+WORKDIR_PREFIX = f"gl{os.getpid()}-"
 LOG_LINES_SHOWN = 40
 PEER_LOGS_SHOWN = 8
 DIRECT = ("lan", "direct", "punched")
@@ -146,6 +148,11 @@ class PingResult:
     lines: list = field(default_factory=list)
 
 
+def mesh_workdirs():
+    """Returns the directories of this process's meshes that are running or have failed."""
+    return list(Path(tempfile.gettempdir()).glob(WORKDIR_PREFIX + "*"))
+
+
 class Mesh:
     """A Ginnel network in a World. Starts the hubs, then the peers unless `peers` is false.
 
@@ -156,7 +163,7 @@ class Mesh:
     def __init__(self, binary, world, hubs=1, peers=True, network="lab", port=PORT):
         self.world, self.port = world, port
         self.network = ["--network", network, "--cidr", "10.66.0.0/16"] if network else []
-        self.workdir = tempfile.mkdtemp(prefix=f"gl{os.getpid()}-")
+        self.workdir = tempfile.mkdtemp(prefix=WORKDIR_PREFIX)
         self.hubs = [Node(binary, hub.ns, self.workdir, hub.name) for hub in world.hubs[:hubs]]
         self.peers = [Node(binary, peer.ns, self.workdir, peer.name)
                       for peer in (world.peers if peers else [])]
