@@ -117,6 +117,42 @@ def test_a_header_that_is_upgraded_during_a_build_is_precompiled_again(tmp_path,
     assert "no work to do" in project("build", "debug", "main").stdout
 
 
+@pytest.mark.requires("cmake", "git", "ninja")
+def test_only_the_changed_modules_are_built_and_tested(tmp_path, project):
+    module = """
+        add_custom_target({0}_test cmake -E echo "built {0}")
+        add_test(NAME {0}_test COMMAND true)
+        set_tests_properties({0}_test PROPERTIES LABELS unit)"""
+    write_files(tmp_path, {
+        ".gitignore": "build\nccache\n",
+        "CMakeLists.txt": """
+            cmake_minimum_required(VERSION 3.25)
+            project(tiny NONE)
+            enable_testing()
+            add_subdirectory(src/a)
+            add_subdirectory(src/b)
+            add_test(NAME script COMMAND sh ${CMAKE_SOURCE_DIR}/script.sh)""",
+        "script.sh": "",
+        "src/a/CMakeLists.txt": module.format("a"),
+        "src/b/CMakeLists.txt": module.format("b")})
+    commit = "git add -A && git -c user.name=a -c user.email=a@example.com commit -qm change"
+    execute(tmp_path, "sh", "-c", f"git init -qb main && {commit} && git checkout -qb topic")
+
+    def tested_after(changed, *base):
+        write_files(tmp_path, {changed: "# changed"})
+        result = project("test", "changed", *base)
+        assert result.returncode == 0, result.stdout
+        execute(tmp_path, "sh", "-c", commit)
+        return sorted(re.findall(r"^built \w|(?<=: )\w+(?= \.{3})", result.stdout, re.M))
+
+    assert tested_after("README.md") == []
+    assert tested_after("src/a/part/new.h") == ["a_test", "built a"]
+    assert tested_after("script.sh") == ["a_test", "built a", "script"]
+    assert tested_after("src/b/new.cc", "HEAD") == ["b_test", "built b"]
+    assert tested_after("include/public.h", "HEAD") == ["a_test", "b_test", "built a", "built b"]
+    assert project("test", "changed", "no-such-commit").returncode != 0
+
+
 def run_tests(tmp_path, pattern, **variables):
     (tmp_path / "CTestTestfile.cmake").write_text(f"""
         add_test(unbuilt no-such-program)
