@@ -18,9 +18,10 @@ FAKES = {
     "id": "echo ${FAKE_UID:-0}",
     "sudo": 'echo "sudo $*"; "$@"',
     "service": ":",
+    "tools/lint": '[ "$1" != --objects ] || echo continued',  # its other checks precede the build
     "update-rc.d": 'echo "update-rc.d $*"',
 }
-AFTER_BUILD = ("tools/run-tests tools/fuzz tools/coverage tools/mutants tools/soak tools/lint bench/run "
+AFTER_BUILD = ("tools/run-tests tools/fuzz tools/coverage tools/mutants tools/soak bench/run "
                "build/debug/ginnel-demo build/debug/ginnel-sim ldconfig").split()
 
 
