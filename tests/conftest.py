@@ -24,7 +24,8 @@ LOG_TAIL_LINES = 15
 def pytest_addoption(parser):
     add = parser.getgroup("ginnel").addoption
     add("--build-dir", default=SOURCE_DIR / "build/debug", help="CMake build directory (default: build/debug)")
-    add("--seed", type=int, default=1, help="seed for randomized tests")
+    add("--seed", type=int, default=os.environ.get("GINNEL_SEED", 1),
+        help="seed for randomized tests (default: $GINNEL_SEED, or 1)")
     add("--watch-limit", help="network.watch_limit for all daemons; 0 looks every peer up on demand")
     add("--soak-minutes", type=float, default=30, help="duration of the open-ended soak tests")
     add("--update-golden", action="store_true", help="rewrite golden files from the actual output")

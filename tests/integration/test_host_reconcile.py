@@ -44,7 +44,7 @@ def load(node, ruleset):
 
 
 @pytest.mark.requires("dbus-daemon", "busctl")
-def test_random_disturbances_are_repaired(lab):
+def test_random_disturbances_are_repaired(lab, seed):
     laptop, ns = lab.laptop, lab.laptop.ns
     laptop.cli("down")
     untouched = host_state(laptop)
@@ -107,8 +107,6 @@ def test_random_disturbances_are_repaired(lab):
     disturbances = [lambda: load(laptop, stale), lambda: load(laptop, "flush ruleset\n" + stale),
                     restart_resolved_with_tls, interrupt_resolved, pause_resolved,
                     *(lambda command=command: ns.run("sh", "-c", command, check=False) for command in commands)]
-    seed = random.randrange(1 << 32)
-    print("seed", seed)
     generator = random.Random(seed)
     generator.shuffle(disturbances)
     bursts = [[delete_device]]  # alone, because it checks that the kill switch covers the restart

@@ -177,7 +177,7 @@ class Attacks:
 
     def attack_no_http(self):
         """random bytes instead of HTTP"""
-        return expect(400, self.send(random.randbytes(1 << 16) + b"\r\n\r\n"))
+        return expect(400, self.send(random.Random(1).randbytes(1 << 16) + b"\r\n\r\n"))
 
     def attack_half_requests(self):
         """400 incomplete requests"""

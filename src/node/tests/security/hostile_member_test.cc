@@ -231,7 +231,7 @@ TEST(HostileMembers, CannotAffectHonestNodes) {
   std::uint64_t seed = env_number("GINNEL_HOSTILE_SEED");
   const auto seconds = std::chrono::seconds(env_number("GINNEL_HOSTILE_SECONDS"));
   const auto end = std::chrono::steady_clock::now() + seconds;
-  const std::uint64_t min_end_seed = seed + (seconds > 0s ? 1 : sweep_size(2u, 4u));
+  const std::uint64_t min_end_seed = seed + (seconds > 0s ? 1 : sweep_size(24u, 200u));
   while (seed < min_end_seed || std::chrono::steady_clock::now() < end) {
     if (seconds > 0s)
       std::cout << "seed " << seed << std::endl;  // identifies the seed after a crash
