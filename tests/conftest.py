@@ -36,6 +36,8 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     if limit := config.getoption("watch_limit"):
         FORCED_SETTINGS["network.watch_limit"] = limit
+    if os.environ.get("GINNEL_QUICK_SWEEPS") == "1" and config.option.markexpr:
+        config.option.markexpr = f"({config.option.markexpr}) and not nightly"
     os.environ["PATH"] += ":/usr/sbin:/sbin"
 
 

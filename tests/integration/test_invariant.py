@@ -33,6 +33,7 @@ def test_long_random_schedule(schedule, soak_seconds):
 
 
 @pytest.mark.netns
+@pytest.mark.nightly
 def test_durable_message_on_a_slow_link_is_sent_once(private_network, artifact, workdir, exit_stack):
     """Only real processes have an outbox. The message takes well over a minute, and all nodes share the link."""
     def traffic_control(*arguments):

@@ -220,7 +220,8 @@ def cell_text(pairs):
 
 
 @pytest.mark.parametrize("kinds, repeat, overlap", [
-    pytest.param(COMMON_KINDS, 3, False, id="common"),
+    pytest.param(COMMON_KINDS, 1, False, id="common"),
+    pytest.param(COMMON_KINDS, 2, False, id="twice_more", marks=pytest.mark.nightly),
     pytest.param(COMMON_KINDS, 20, False, id="repeated", marks=pytest.mark.soak),
     pytest.param(COMMON_KINDS, 1, True, id="overlapping_lans", marks=pytest.mark.slow),
     pytest.param([*KINDS, *SAME_SITE], 1, False, id="all_kinds", marks=pytest.mark.slow),

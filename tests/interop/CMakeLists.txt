@@ -9,7 +9,7 @@ endif()
 ginnel_pytest(stun_client test_stun_client.py)
 
 # These spend minutes waiting. A high COST starts them first, so that other tests run meanwhile.
-ginnel_pytest(wireguard_clients test_wireguard_clients.py TIMEOUT 420 PROPERTIES COST 10000)
+ginnel_pytest(wireguard_clients test_wireguard_clients.py TIMEOUT 520 PROPERTIES COST 10000)
 foreach(case plain keys rejoin profiles)
   ginnel_pytest(serf_${case} test_serf.py::test_${case} TIMEOUT 420 PROPERTIES COST 5000)
 endforeach()

@@ -261,7 +261,11 @@ def high_priority():
     os.setpriority(os.PRIO_PROCESS, 0, before)
 
 
-@pytest.mark.parametrize("minutes", [4, pytest.param(15, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("minutes", [
+    1.25,  # reaches the first rebinding, but no rekey
+    pytest.param(4, marks=pytest.mark.nightly),
+    pytest.param(15, marks=pytest.mark.soak),
+])
 def test_wireguard_go_clients(ginnel, workdir, high_priority, minutes):
     seconds = minutes * 60 - SETUP_SECONDS
     with World(["portrestricted", "open", "open"]) as world:
