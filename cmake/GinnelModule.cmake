@@ -132,7 +132,7 @@ function(ginnel_test name)
   set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 24
     RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
-  # tools/run-tests provides two slots per core, because most integration tests mainly wait.
+  # tools/run-tests provides four slots per core. Some unit tests wait too, so two share a core.
   set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 3600 PROCESSORS 2)
 endfunction()
 
