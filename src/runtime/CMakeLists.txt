@@ -17,9 +17,9 @@ ginnel_test(runtime_test
     engine/search_sockets_test.cc engine/socket_sink_test.cc engine/state_writer_test.cc
     portmap/lan_test.cc ${linux_tests}
   DEPS ginnel_runtime ginnel_io_testing)
-ginnel_test(disk_faults_test SOURCES engine/disk_faults_test.cc kv/sqlite_storage_test.cc
+ginnel_test(disk_faults_test NODE SOURCES engine/disk_faults_test.cc kv/sqlite_storage_test.cc
   DEPS ginnel_node_testing ginnel_runtime)
-ginnel_test(slow_disk_test SOURCES engine/slow_disk_test.cc
+ginnel_test(slow_disk_test NODE SOURCES engine/slow_disk_test.cc
   DEPS ginnel_node_testing ginnel_runtime ginnel_crypto_memo)
 
 add_subdirectory(tcp_transport)
