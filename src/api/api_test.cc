@@ -7,6 +7,7 @@
 #include "api/query_request.h"
 #include "base/drain.h"
 #include "node/core/identity/bootstrap.h"
+#include "node/node.h"
 
 namespace ginnel::api {
 namespace {

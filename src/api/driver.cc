@@ -1,5 +1,7 @@
 #include "api/driver.h"
 
+#include "node/node.h"
+
 namespace ginnel::api {
 
 void Driver::administer(const AdminRequest& request, const AdminDone& done) {

@@ -7,7 +7,11 @@
 
 #include "api/admin_request.h"
 #include "api/completion.h"
-#include "node/node.h"
+#include "node/core/events.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::api {
 

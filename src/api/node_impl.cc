@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/node.h"
+
 namespace ginnel::api {
 namespace {
 

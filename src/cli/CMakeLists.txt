@@ -24,7 +24,7 @@ endblock()
 # A separate module, so that a new commit recompiles only this file.
 ginnel_module(version SOURCES ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
 
-ginnel_module(cli COLD NODE
+ginnel_module(cli COLD
   SOURCES allow_list.cc as_owner.cc attachment.cc background.cc bugreport.cc command.cc daemon.cc
     document.cc filter.cc input.cc known_peers.cc lock_guard.cc lock_holder.cc message_writer.cc
     no_daemon.cc other_networks.cc paging.cc parse.cc reply_jobs.cc run.cc service.cc

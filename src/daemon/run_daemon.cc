@@ -1,12 +1,15 @@
 // Process-level setup for a Daemon: resource limits, logging and systemd notification.
 #include "daemon/run_daemon.h"
 
+#include <spdlog/spdlog.h>
+
 #include "daemon/daemon.h"
 #include "daemon/heap_trim.h"
 #include "daemon/host_network/nftables.h"
 #include "daemon/log/log.h"
 #include "daemon/routing/kill_switch.h"
 #include "daemon/systemd/systemd.h"
+#include "io/clock.h"
 #include "io/linux/descriptor_limit.h"
 #include "local_api/http/error_document.h"
 

@@ -5,6 +5,7 @@
 #include "base/reader.h"
 #include "base/writer.h"
 #include "node/coordination/kv/kv_service.h"
+#include "node/node.h"
 
 namespace ginnel::broker {
 namespace {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "api/broker/distributor.h"
+#include "node/node.h"
 
 namespace ginnel::broker {
 namespace {

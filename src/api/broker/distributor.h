@@ -16,8 +16,16 @@
 #include <functional>
 
 #include "api/broker/protocol.h"
+#include "node/channels/kcp_send_stream.h"
+#include "node/core/events.h"
+#include "node/messaging/job_credit.h"
+#include "node/messaging/message_receiver.h"
+#include "node/messaging/pattern_map.h"
 #include "node/messaging/selector.h"
-#include "node/node.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::broker {
 

@@ -1,5 +1,6 @@
 #include "api/broker/stream_broker.h"
 
+#include "node/node.h"
 #include "proto/wire/files_channel.h"
 #include "proto/wire/port_stream.h"
 

@@ -11,7 +11,12 @@
 
 #include "api/broker/protocol.h"
 #include "base/per_peer_quota.h"
-#include "node/node.h"
+#include "node/core/events.h"
+#include "node/messaging/selector.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::broker {
 

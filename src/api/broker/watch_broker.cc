@@ -1,6 +1,7 @@
 #include "api/broker/watch_broker.h"
 
 #include "api/broker/distributor.h"
+#include "node/node.h"
 #include "proto/swim/queries.h"
 
 namespace ginnel::broker {

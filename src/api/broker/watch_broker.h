@@ -3,8 +3,13 @@
 #include <functional>
 
 #include "api/broker/protocol.h"
-#include "node/node.h"
+#include "node/core/events.h"
+#include "node/routing/lookups.h"
 #include "proto/swim/metadata/watch.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::broker {
 

@@ -4,6 +4,7 @@
 #include "api/embedded/loop_executor.h"
 #include "api/embedded/platform.h"
 #include "io/clock.h"
+#include "node/node.h"
 
 namespace ginnel::api {
 

@@ -4,6 +4,7 @@
 
 #include "base/printable.h"
 #include "base/problems.h"
+#include "node/node.h"
 
 namespace ginnel::api {
 namespace {

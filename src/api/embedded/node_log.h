@@ -3,7 +3,11 @@
 #include <ginnel/log.h>
 
 #include "api/executor.h"
-#include "node/node.h"
+#include "node/core/events.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::api {
 

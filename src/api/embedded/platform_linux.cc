@@ -8,6 +8,7 @@
 #include "io/host.h"
 #include "io/linux/local_socket.h"
 #include "local_api/status/status_socket.h"
+#include "node/node.h"
 
 namespace ginnel {
 namespace {

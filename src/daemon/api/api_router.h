@@ -21,7 +21,8 @@
 #include "local_api/server/line_ring.h"
 #include "local_api/server/routing.h"
 #include "local_api/status/traffic_rates.h"
-#include "node/node.h"
+#include "node/core/events.h"
+#include "node/routing/lookups.h"
 
 namespace ginnel::daemon {
 

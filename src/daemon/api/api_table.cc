@@ -2,6 +2,7 @@
 #include "daemon/api/api_router.h"
 #include "local_api/admin/calls.h"
 #include "local_api/http/percent_encoding.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

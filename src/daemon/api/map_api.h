@@ -6,7 +6,7 @@
 #include "io/event_loop.h"
 #include "local_api/doc/paths.h"
 #include "local_api/server/message.h"
-#include "node/node.h"
+#include "node/core/events.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {

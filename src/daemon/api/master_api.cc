@@ -8,6 +8,7 @@
 #include "local_api/http/error_document.h"
 #include "local_api/status/election_status.h"
 #include "local_api/status/peers.h"
+#include "node/node.h"
 #include "proto/raft/voters.h"
 
 namespace ginnel::daemon {

@@ -8,7 +8,8 @@
 #include "local_api/doc/admin.h"
 #include "local_api/doc/election.h"
 #include "local_api/server/message.h"
-#include "node/node.h"
+#include "node/core/events.h"
+#include "proto/raft/conf_change.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {

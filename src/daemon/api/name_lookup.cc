@@ -1,5 +1,7 @@
 #include "daemon/api/name_lookup.h"
 
+#include "node/node.h"
+
 namespace ginnel::daemon {
 
 doc::NameLookup NameLookup::Answer::document() const {

@@ -2,6 +2,7 @@
 
 #include "daemon/cluster/documents.h"
 #include "io/clock.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 

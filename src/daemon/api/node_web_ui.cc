@@ -13,6 +13,7 @@
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -9,7 +9,6 @@
 #include "local_api/doc/paths.h"
 #include "local_api/doc/policy.h"
 #include "local_api/server/message.h"
-#include "node/node.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {

@@ -7,6 +7,7 @@
 #include "daemon/routing/kill_switch.h"
 #include "daemon/routing/network_planner.h"
 #include "local_api/status/peers.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -1,5 +1,7 @@
 #include "daemon/api/wait_reason.h"
 
+#include "node/node.h"
+
 namespace ginnel::daemon {
 
 std::optional<std::string> wait_reason(const node::Node& node, Instant now, std::string_view peer) {

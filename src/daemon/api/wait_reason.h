@@ -6,7 +6,10 @@
 #include <string>
 
 #include "base/instant.h"
-#include "node/node.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::daemon {
 

@@ -5,7 +5,8 @@
 #include "daemon/overlay_dns/overlay_dns.h"
 #include "local_api/admin/admin_api.h"
 #include "local_api/doc/wg_client.h"
-#include "node/node.h"
+#include "node/admin/administration.h"
+#include "node/core/events.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {

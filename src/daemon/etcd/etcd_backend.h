@@ -1,6 +1,7 @@
 // Connects a hub's election, locks and key-value store to etcd. Event loop thread only.
 #pragma once
 #include "daemon/etcd/client.h"
+#include "proto/raft/quorum_certificate.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::kv {

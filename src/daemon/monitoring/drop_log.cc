@@ -1,5 +1,7 @@
 #include "daemon/monitoring/drop_log.h"
 
+#include "node/node.h"
+
 namespace ginnel::daemon {
 namespace {
 

@@ -10,6 +10,7 @@
 
 #include "daemon/dns/name_table.h"
 #include "daemon/dns/upstream_query.h"
+#include "node/messaging/message_receiver.h"
 #include "proto/wire/relayed_query.h"
 #include "runtime/engine/engine.h"
 

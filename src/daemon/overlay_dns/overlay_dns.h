@@ -4,6 +4,7 @@
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/split_monitor.h"
 #include "daemon/overlay_dns/dns_relay.h"
+#include "node/routing/lookups.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {

@@ -5,6 +5,7 @@
 #include "base/internet.h"
 #include "daemon/tcp_switch/connection_count.h"
 #include "io/clock.h"
+#include "node/node.h"
 #include "proto/wire/port_stream.h"
 
 namespace ginnel::daemon {

@@ -4,6 +4,7 @@
 #include "base/printable.h"
 #include "daemon/routing/network_planner.h"
 #include "local_api/status/peers.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include "io/file.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -6,6 +6,7 @@
 #include "daemon/routing/recovery_traffic.h"
 #include "io/clock.h"
 #include "local_api/status/peers.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -8,6 +8,8 @@
 #include "daemon/host_network/reconciler.h"
 #include "daemon/routing/accept_rules.h"
 #include "daemon/routing/network_applier.h"
+#include "node/routing/routes/route_policy.h"
+#include "node/routing/routes/route_table.h"
 #include "runtime/engine/engine.h"
 #include "runtime/engine/hub_sources.h"
 

@@ -9,6 +9,7 @@
 #include "local_api/status/documents.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
+#include "node/node.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -5,6 +5,7 @@
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
 #include "node/coordination/kv/kv_service.h"
+#include "node/node.h"
 
 namespace ginnel::admin {
 namespace {

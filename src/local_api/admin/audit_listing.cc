@@ -1,6 +1,7 @@
 #include "base/rfc3339.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
+#include "node/node.h"
 
 namespace ginnel::admin {
 

@@ -3,7 +3,10 @@
 #include "local_api/admin/admin_api.h"
 #include "local_api/doc/level.h"
 #include "local_api/doc/policy.h"
+#include "node/admin/admin_keys.h"
+#include "node/admin/administration.h"
 #include "proto/records/audit.h"
+#include "proto/records/registry.h"
 #include "store/signing_key_file.h"
 
 namespace ginnel::admin {

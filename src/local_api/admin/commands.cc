@@ -5,6 +5,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
+#include "node/node.h"
 #include "proto/kv/messages.h"
 
 namespace ginnel::admin {

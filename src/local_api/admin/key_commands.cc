@@ -9,6 +9,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/admin/root_change.h"
+#include "node/node.h"
 #include "proto/records/codec.h"
 #include "setup/node_directory.h"
 

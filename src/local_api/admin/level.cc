@@ -4,6 +4,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/level_status.h"
+#include "node/node.h"
 
 namespace ginnel::admin {
 

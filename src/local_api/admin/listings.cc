@@ -5,6 +5,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/health.h"
+#include "node/node.h"
 
 namespace ginnel::admin {
 namespace {

@@ -1,8 +1,11 @@
 // The election's part of the status documents.
 #pragma once
-
 #include "local_api/doc/status.h"
-#include "node/node.h"
+#include "proto/raft/configuration.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel {
 

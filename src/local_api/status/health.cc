@@ -6,6 +6,7 @@
 #include "local_api/status/election_status.h"
 #include "local_api/status/kv_status.h"
 #include "local_api/status/subjects.h"
+#include "node/node.h"
 
 namespace ginnel {
 

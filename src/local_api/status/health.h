@@ -3,6 +3,7 @@
 #pragma once
 #include "base/problems.h"
 #include "local_api/status/documents.h"
+#include "proto/wire/health.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel {

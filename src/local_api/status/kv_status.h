@@ -1,8 +1,10 @@
 // Where the key-value store is, and whether it works.
 #pragma once
-
 #include "local_api/doc/status.h"
-#include "node/node.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel {
 

@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "io/clock.h"
+#include "node/node.h"
 
 namespace ginnel {
 

@@ -1,6 +1,10 @@
 // Which nodes are ready for the newest network level. Event loop thread only.
 #pragma once
-#include "node/node.h"
+#include "proto/records/registry.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel {
 

@@ -1,6 +1,7 @@
 #include "local_api/status/peers.h"
 
 #include "io/clock.h"
+#include "node/node.h"
 
 namespace ginnel {
 

@@ -3,7 +3,10 @@
 #include <ginnel/error.h>
 
 #include "local_api/doc/paths.h"
-#include "node/node.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel {
 

@@ -11,6 +11,7 @@
 #include "local_api/status/level_status.h"
 #include "local_api/status/status_tag.h"
 #include "local_api/status/subjects.h"
+#include "node/node.h"
 #include "proto/records/wg_client.h"
 
 namespace ginnel {

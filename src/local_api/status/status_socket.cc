@@ -4,6 +4,7 @@
 #include "local_api/doc/calls.h"
 #include "local_api/status/health.h"
 #include "local_api/status/responses.h"
+#include "node/node.h"
 
 namespace ginnel {
 

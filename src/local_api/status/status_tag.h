@@ -1,9 +1,13 @@
 // A member tag through which a node reports a condition to the others. Event loop thread only.
 #pragma once
+#include <ginnel/types.h>
+
 #include <optional>
 #include <string>
 
-#include "node/node.h"
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel {
 

@@ -17,6 +17,7 @@
 #include "node/coordination/kv/kv_service.h"
 #include "node/core/identity/epoch.h"
 #include "node/messaging/stream_quota.h"
+#include "node/node.h"
 #include "proto/recovery/tunables.h"
 #include "runtime/engine/state_loader.h"
 #include "runtime/kv/driver.h"

@@ -15,7 +15,10 @@
 #include "config/reload.h"
 #include "io/event_loop.h"
 #include "io/udp_socket.h"
-#include "node/node.h"
+#include "node/core/config.h"
+#include "node/core/events.h"
+#include "node/core/identity/local_identity.h"
+#include "node/core/persistent_state.h"
 #include "runtime/engine/advertised_endpoints.h"
 #include "runtime/engine/beacon_socket.h"
 #include "runtime/engine/disk_worker.h"
@@ -31,6 +34,10 @@
 #include "runtime/engine/uplinks.h"
 #include "runtime/tcp_transport/tcp_transport.h"
 #include "store/metadata_file.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::kv {
 class Driver;

@@ -4,6 +4,7 @@
 #include "config/values.h"
 #include "io/clock.h"
 #include "io/underlay.h"
+#include "node/node.h"
 #include "runtime/engine/engine.h"
 #include "store/enrollment.h"
 

@@ -4,6 +4,7 @@
 #include "base/problem_ids.h"
 #include "config/values.h"
 #include "io/clock.h"
+#include "node/node.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {

@@ -5,6 +5,7 @@
 #include "base/reader.h"
 #include "config/values.h"
 #include "io/clock.h"
+#include "node/node.h"
 #include "runtime/portmap/lan.h"
 #include "runtime/portmap/router_link.h"
 

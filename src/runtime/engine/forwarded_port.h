@@ -6,11 +6,15 @@
 #include "config/config.h"
 #include "crypto/hash.h"
 #include "io/egress.h"
-#include "node/node.h"
+#include "node/core/events.h"
 #include "proto/portmap/lease.h"
 #include "runtime/engine/host_network.h"
 #include "runtime/engine/hub_resolver.h"
 #include "runtime/portmap/report.h"
+
+namespace ginnel::node {
+class Node;
+}
 
 namespace ginnel::runtime {
 
