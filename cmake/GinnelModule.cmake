@@ -10,7 +10,8 @@ set(ginnel_cold_options $<$<CONFIG:Release>:-Os> "$<$<CONFIG:Debug>:${ginnel_uno
 set(ginnel_test_options ${ginnel_unoptimized} ${GINNEL_TEST_CODE_FLAGS})
 
 # Precompiled headers pay off with Clang, which also stores their template instantiations. Each kind
-# has a second one that adds node.h: its 350 headers take longer to parse than most modules do.
+# has a second one that adds node.h and the node's shared state, whose headers take longer to parse
+# than most modules do. It must not include a component, or every edit of one would rebuild all.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
   add_compile_options(-fPIC -pthread)  # must be equal in a precompiled header and its users
   file(CONFIGURE OUTPUT empty.cc CONTENT "")
@@ -29,12 +30,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
         target_link_libraries(${pch} PRIVATE GTest::gmock)
       endif()
     endforeach()
-    target_precompile_headers(pch_${kind}_node PRIVATE src/node/node.h)
+    target_precompile_headers(pch_${kind}_node PRIVATE src/node/node.h
+      src/node/core/node_state.h)
   endforeach()
 endif()
 
 # ginnel_compile_as(KIND TARGET [NODE])
-# NODE, here and below, says that the sources include node.h or most of its headers.
+# NODE, here and below, says that the sources include node.h or a component of the node.
 function(ginnel_compile_as kind target)
   if(kind STREQUAL "hot" AND NOT GINNEL_OPTIMIZE_HOT_CODE)
     set(kind cold)

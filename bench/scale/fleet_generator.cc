@@ -21,6 +21,9 @@
 #include "io/poller.h"
 #include "node/core/identity/bootstrap.h"
 #include "node/core/identity/joiner.h"
+#include "node/core/persistent_state.h"
+#include "node/core/session_state/session_table.h"
+#include "node/core/sockets.h"
 #include "node/node.h"
 #include "runtime/engine/socket_sink.h"
 

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "node/messaging/messaging.h"
 #include "sim/chaos/fault_injector.h"
 
 namespace ginnel::sim {

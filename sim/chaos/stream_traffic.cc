@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/messaging/streams.h"
+
 namespace ginnel::sim {
 namespace {
 

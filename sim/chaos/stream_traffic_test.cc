@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "node/messaging/streams.h"
 #include "sim/chaos/fault_injector.h"
 
 namespace ginnel::sim {

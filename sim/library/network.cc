@@ -4,6 +4,7 @@
 
 #include "api/node_impl.h"
 #include "base/assert.h"
+#include "node/admin/administration.h"
 #include "node/core/identity/bootstrap.h"
 #include "sim/library/world_driver.h"
 #include "sim/world/site_builder.h"

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/testing/sweep.h"
+#include "node/paths/path_manager.h"
 #include "sim/nodes/network.h"
 #include "sim/world/flow_policer.h"
 

@@ -4,6 +4,7 @@
 #include <cstdio>
 
 #include "dataplane/testing/packets.h"
+#include "node/reporting/status_view.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/nodes/network.h"
 

@@ -1,5 +1,6 @@
 #include "sim/links/node_tunnel.h"
 
+#include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim::links {

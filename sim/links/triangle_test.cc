@@ -5,6 +5,8 @@
 
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
+#include "node/admin/administration.h"
+#include "node/reporting/status_view.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/nodes/network.h"
 

@@ -5,6 +5,7 @@
 
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
+#include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/sessions/authorization.h"
+#include "proto/stun/wire.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

@@ -1,6 +1,9 @@
 // Idle traffic, what an idle node must still do, and timing settings at the ends of their ranges.
 #include <gtest/gtest.h>
 
+#include "node/coordination/master/election_manager.h"
+#include "node/members/gossip/cluster.h"
+#include "node/reporting/status_view.h"
 #include "sim/mesh/idle_mesh.h"
 #include "sim/nodes/network.h"
 
@@ -71,7 +74,7 @@ class IdleNodes : public ::testing::Test, Workload {
   MachineId hub() { return network_.hubs()[0]; }
   node::Node& at(MachineId machine) { return *network_.node(machine); }
   swim::Agent& agent(MachineId machine) { return *at(machine).cluster().agent(); }
-  bool is_bob_registered() { return at(hub()).hub().is_registered(network_.host(bob_).id()); }
+  bool is_bob_registered() { return at(hub()).hub()->is_registered(network_.host(bob_).id()); }
   static void metered(node::Config& config) { config.metered = true; }
 
   World world_{{.seed = 5, .trace_entries = 0, .hash_payloads = false}};

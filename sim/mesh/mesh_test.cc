@@ -1,6 +1,7 @@
 // Gossip membership among full nodes behind NATs.
 #include <gtest/gtest.h>
 
+#include "node/members/gossip/cluster.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

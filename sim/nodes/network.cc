@@ -4,7 +4,11 @@
 
 #include "base/assert.h"
 #include "base/writer.h"
+#include "node/admin/administration.h"
 #include "node/core/identity/bootstrap.h"
+#include "node/members/directory/directory_client.h"
+#include "node/members/gossip/cluster.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::sim {
 namespace {

@@ -8,6 +8,8 @@
 #include "base/writer.h"
 #include "node/core/identity/bootstrap.h"
 #include "node/core/identity/epoch.h"
+#include "node/messaging/streams.h"
+#include "node/paths/port_search/port_search_manager.h"
 #include "sim/world/machine.h"
 
 namespace ginnel::sim {

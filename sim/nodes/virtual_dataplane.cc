@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/timers.h"
+#include "node/messaging/message_sender.h"
 
 namespace ginnel::sim {
 namespace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/testing/heap.h"
+#include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {
@@ -82,10 +83,12 @@ class HubScale {
     world_.crash(hub_);
     return before - live_heap_bytes();
   }
-  double changes() { return static_cast<double>(network_.node(hub_)->hub().directory().changes()); }
+  double changes() {
+    return static_cast<double>(network_.node(hub_)->hub()->directory().changes());
+  }
   std::size_t registered() {
     const node::Node* node = network_.node(hub_);
-    return node ? node->hub().registered_count() : 0;
+    return node ? node->hub()->registered_count() : 0;
   }
   bool wait_for_all(Nanoseconds limit) {
     const Instant end = world_.now() + limit;

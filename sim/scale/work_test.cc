@@ -1,6 +1,8 @@
 // What one node's change costs a hub must not depend on the number of other nodes.
 #include <gtest/gtest.h>
 
+#include "node/hub/registrar.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {
@@ -33,7 +35,7 @@ class HubWork final : Workload {
     network_.node(hub_)->access().set_local_rules(acl::Rules(1));
     for (std::size_t i = 0; i < peers; ++i) others_.push_back(add_peer());
     world_.run_for(25s);
-    EXPECT_EQ(network_.node(hub_)->hub().registered_count(), peers);
+    EXPECT_EQ(network_.node(hub_)->hub()->registered_count(), peers);
   }
 
   Work join() {

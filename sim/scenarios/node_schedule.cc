@@ -4,6 +4,7 @@
 
 #include "base/reader.h"
 #include "base/writer.h"
+#include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

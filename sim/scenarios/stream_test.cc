@@ -1,6 +1,7 @@
 // Bidirectional stream integrity between full nodes under network faults.
 #include <gtest/gtest.h>
 
+#include "node/messaging/streams.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

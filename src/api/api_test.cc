@@ -7,7 +7,9 @@
 #include "api/query_request.h"
 #include "base/drain.h"
 #include "node/core/identity/bootstrap.h"
+#include "node/members/gossip/gossip.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::api {
 namespace {

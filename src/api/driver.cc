@@ -1,5 +1,6 @@
 #include "api/driver.h"
 
+#include "node/admin/administration.h"
 #include "node/node.h"
 
 namespace ginnel::api {

@@ -8,7 +8,10 @@
 #include "api/broker/endpoints.h"
 #include "api/completion.h"
 #include "base/problems.h"
+#include "node/messaging/message_sender.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/lookups.h"
 
 namespace ginnel {
 namespace {

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/members/gossip/cluster.h"
+#include "node/messaging/message_sender.h"
 #include "node/node.h"
 
 namespace ginnel::api {

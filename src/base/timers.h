@@ -54,6 +54,13 @@ constexpr std::optional<Instant> earlier(std::optional<Instant> a, std::optional
   return *a < *b ? a : b;
 }
 
+template <class... Deadlines>
+constexpr std::optional<Instant> earliest_of(const Deadlines&... deadlines) {
+  std::optional<Instant> out;
+  ((out = earlier(out, deadlines)), ...);
+  return out;
+}
+
 // A priority queue with one deadline per key and O(log n) operations. Ties fire in key order for
 // determinism.
 template <class Key>

@@ -22,6 +22,7 @@
 #include "local_api/status/peers.h"
 #include "local_api/status/responses.h"
 #include "local_api/status/subjects.h"
+#include "node/reporting/status_view.h"
 #include "proto/records/codec.h"
 #include "runtime/engine/host_network.h"
 

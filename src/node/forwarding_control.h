@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "node/node.h"
+#include "node/paths/relay/relay_server.h"
 
 namespace ginnel::node {
 

@@ -1,6 +1,7 @@
 #include "node/reachability.h"
 
 #include "base/internet.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::node {
 namespace {

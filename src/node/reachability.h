@@ -2,6 +2,7 @@
 // same routes and rules as the nodes on the way, but cannot see their ginnel.toml and their LANs,
 // and assumes that they are online. The cost grows with the number of routers.
 #pragma once
+#include "node/core/wg_client_list.h"
 #include "node/node.h"
 
 namespace ginnel::node {

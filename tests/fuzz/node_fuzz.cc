@@ -6,9 +6,16 @@
 #include <bit>
 #include <cstring>
 
+#include "node/admin/administration.h"
 #include "node/coordination/kv/kv_service.h"
+#include "node/coordination/master/lock_service.h"
+#include "node/messaging/pings.h"
+#include "node/messaging/streams.h"
 #include "node/node.h"
+#include "node/reporting/link_map.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/message_fuzzer.h"
+#include "node/trust/certificate_manager.h"
 #include "proto/wire/token.h"
 
 namespace ginnel::node {
@@ -53,8 +60,8 @@ Endpoint home_of(std::size_t member) {
   return {Address::v4(203, 0, 113, static_cast<std::uint8_t>(member + 1)), 7700};
 }
 
-struct Members {
-  Members() : all(kNames.size()) {
+struct Identities {
+  Identities() : all(kNames.size()) {
     all[kHub] = create_network({kNames[kHub], kRange}, rng, kCreated).value();
     Node hub(config_of(kHub), all[kHub].clone(), {}, 1, rng.fork("hub"), kStart, kCreated);
     for (const Member member : {kMallory, kEvilHub, kTrudy, kAlice}) enroll(hub, member);
@@ -163,7 +170,7 @@ struct Attacker {
 
 class Scenario {
  public:
-  Scenario(const Members& members, Instruction setup) : members_(members) {
+  Scenario(const Identities& members, Instruction setup) : members_(members) {
     const bool is_hub = has_bit(setup.a, 0);
     start_node(is_hub ? kHub : kAlice, setup.b);
     if (setup.a >= 224) start_node(is_hub ? kAlice : kHub, setup.b);  // an honest bystander
@@ -535,7 +542,7 @@ class Scenario {
     for (const StreamId& id : streams_) (void)node().streams().progress(id);
   }
 
-  const Members& members_;
+  const Identities& members_;
   Instant now_ = kStart;
   std::vector<Host> hosts_;  // the first one is attacked
   // The second Mallory is a clone.
@@ -574,7 +581,7 @@ extern "C" std::size_t LLVMFuzzerCustomMutator(std::uint8_t* data, std::size_t s
 }
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static const Members members;
+  static const Identities members;
   const Program program = parse_program(data, size);
   if (program.empty()) return 0;
   Scenario scenario(members, program.front());

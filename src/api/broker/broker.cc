@@ -5,7 +5,10 @@
 #include "base/reader.h"
 #include "base/writer.h"
 #include "node/coordination/kv/kv_service.h"
+#include "node/coordination/master/lock_service.h"
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::broker {
 namespace {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::broker {
 namespace {

@@ -1,6 +1,8 @@
 #include "api/broker/stream_broker.h"
 
+#include "node/messaging/streams.h"
 #include "node/node.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "proto/wire/files_channel.h"
 #include "proto/wire/port_stream.h"
 

@@ -1,7 +1,9 @@
 #include "api/broker/watch_broker.h"
 
 #include "api/broker/distributor.h"
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 #include "proto/swim/queries.h"
 
 namespace ginnel::broker {

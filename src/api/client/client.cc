@@ -6,6 +6,7 @@
 #include "base/problem_ids.h"
 #include "node/core/reserved_channels.h"
 #include "node/node.h"
+#include "node/routing/lookups.h"
 
 namespace ginnel::api {
 namespace {

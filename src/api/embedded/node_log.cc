@@ -5,6 +5,7 @@
 #include "base/printable.h"
 #include "base/problems.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::api {
 namespace {

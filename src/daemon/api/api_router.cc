@@ -19,6 +19,11 @@
 #include "local_api/status/peers.h"
 #include "local_api/status/responses.h"
 #include "local_api/status/status_tag.h"
+#include "node/messaging/streams.h"
+#include "node/reporting/sighting_service.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/acl/acl_enforcer.h"
+#include "node/trust/certificate_manager.h"
 
 namespace ginnel::daemon {
 namespace {

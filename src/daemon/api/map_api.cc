@@ -5,6 +5,8 @@
 #include "io/clock.h"
 #include "local_api/status/peers.h"
 #include "node/node.h"
+#include "node/reporting/link_map.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::daemon {
 namespace {

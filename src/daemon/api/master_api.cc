@@ -8,6 +8,8 @@
 #include "local_api/http/error_document.h"
 #include "local_api/status/election_status.h"
 #include "local_api/status/peers.h"
+#include "node/admin/administration.h"
+#include "node/coordination/master/lock_service.h"
 #include "node/node.h"
 #include "proto/raft/voters.h"
 

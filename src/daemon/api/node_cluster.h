@@ -1,6 +1,7 @@
 // Adapts the node's gossip cluster to ClusterApi. Event loop thread only.
 #pragma once
 #include "daemon/cluster/cluster_api.h"
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
 #include "runtime/engine/engine.h"
 

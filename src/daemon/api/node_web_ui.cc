@@ -13,7 +13,10 @@
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
+#include "node/messaging/pings.h"
 #include "node/node.h"
+#include "node/reporting/sighting_service.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -33,7 +36,7 @@ web_ui::Counters collect_counters(runtime::Engine& engine, DropCounts drops) {
                        .handshakes_failed = node.status().counters().handshakes_failed};
   out.relayed_bytes = engine.forwarding()->counters().relayed_bytes;
   out.longest_turn = engine.loop().longest_turn();
-  if (!node.hub().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
+  if (!node.authority().uses_shared_secret()) out.certificate_expiry = node.self().not_after;
   const auto add = [&](const node::PeerRecord& record) {
     if (record.is_ephemeral) out.ephemeral_ids.insert(record.id.text());
     const auto health = reported_health(node.sightings().find(io::now(), record.id), record.name);

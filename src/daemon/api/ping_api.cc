@@ -4,6 +4,7 @@
 #include "io/clock.h"
 #include "local_api/status/documents.h"
 #include "local_api/status/peers.h"
+#include "node/messaging/pings.h"
 #include "node/node.h"
 
 namespace ginnel::daemon {

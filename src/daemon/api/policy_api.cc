@@ -10,6 +10,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/doc/json_util.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -8,6 +8,7 @@
 #include "daemon/routing/network_planner.h"
 #include "local_api/status/peers.h"
 #include "node/node.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

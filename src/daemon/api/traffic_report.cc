@@ -5,6 +5,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/peers.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

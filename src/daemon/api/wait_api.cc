@@ -7,7 +7,9 @@
 #include "io/clock.h"
 #include "local_api/status/documents.h"
 #include "local_api/status/peers.h"
+#include "node/messaging/pings.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -1,6 +1,7 @@
 #include "daemon/api/wait_reason.h"
 
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::daemon {
 

@@ -11,7 +11,9 @@
 #include "local_api/doc/json_util.h"
 #include "local_api/http/error_document.h"
 #include "local_api/status/peers.h"
+#include "node/messaging/message_sender.h"
 #include "node/reachability.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -2,6 +2,7 @@
 
 #include "daemon/etcd/storage.h"
 #include "io/clock.h"
+#include "node/coordination/master/lock_service.h"
 #include "node/node.h"
 #include "runtime/kv/driver.h"
 

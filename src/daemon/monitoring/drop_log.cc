@@ -1,6 +1,8 @@
 #include "daemon/monitoring/drop_log.h"
 
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -4,6 +4,7 @@
 #include "io/clock.h"
 #include "node/client_dns.h"
 #include "node/core/reserved_channels.h"
+#include "node/messaging/message_sender.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::daemon {

@@ -4,6 +4,8 @@
 #include "daemon/routing/network_planner.h"
 #include "io/clock.h"
 #include "node/client_dns.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

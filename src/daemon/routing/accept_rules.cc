@@ -4,6 +4,7 @@
 
 #include "io/file.h"
 #include "node/node.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

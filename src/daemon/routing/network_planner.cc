@@ -7,6 +7,8 @@
 #include "io/clock.h"
 #include "local_api/status/peers.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/routes/route_selector.h"
 
 namespace ginnel::daemon {
 namespace {

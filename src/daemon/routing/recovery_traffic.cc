@@ -7,6 +7,7 @@
 #include "io/clock.h"
 #include "local_api/status/peers.h"
 #include "node/node.h"
+#include "node/paths/hub_client/hub_client.h"
 
 namespace ginnel::daemon {
 namespace {

@@ -10,6 +10,7 @@
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
 #include "node/node.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
 namespace {

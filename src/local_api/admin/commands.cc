@@ -6,6 +6,7 @@
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
 #include "node/node.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "proto/kv/messages.h"
 
 namespace ginnel::admin {

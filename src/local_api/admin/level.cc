@@ -5,6 +5,7 @@
 #include "local_api/admin/calls.h"
 #include "local_api/status/level_status.h"
 #include "node/node.h"
+#include "node/reporting/sighting_service.h"
 
 namespace ginnel::admin {
 

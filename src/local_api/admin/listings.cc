@@ -5,7 +5,10 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/status/health.h"
+#include "node/members/directory/directory_client.h"
 #include "node/node.h"
+#include "node/reporting/sighting_service.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel::admin {
 namespace {
@@ -227,7 +230,7 @@ doc::AdminKey admin_key_row(const node::Node& node, const records::Key& key) {
 Result<doc::AdminKeys, Error> list_admins(const node::Node& node) {
   std::vector<doc::AdminKey> rows;
   for (const auto& [key, entry] : node.authority().admins()) {
-    if (!node.hub().uses_shared_secret()) rows.push_back(admin_key_row(node, key));
+    if (!node.authority().uses_shared_secret()) rows.push_back(admin_key_row(node, key));
   }
   std::ranges::stable_sort(rows, {},
                            [](const doc::AdminKey& row) { return std::tie(row.name, row.state); });

@@ -7,6 +7,7 @@
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
 #include "node/reachability.h"
+#include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::admin {
 namespace {

@@ -8,6 +8,7 @@
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
 #include "local_api/status/subjects.h"
+#include "node/coordination/master/election_manager.h"
 #include "node/node.h"
 #include "proto/raft/voters.h"
 

@@ -6,7 +6,9 @@
 #include "local_api/status/election_status.h"
 #include "local_api/status/kv_status.h"
 #include "local_api/status/subjects.h"
+#include "node/members/health_reports.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel {
 
@@ -24,7 +26,9 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info) {
 
 std::vector<Id> peers_reporting(const node::Node& node, const ProblemCode& code) {
   std::vector<Id> out = node.health().reporters_of(code);
-  std::erase_if(out, [&](const Id& id) { return id.is_hub() || !node.hub().is_registered(id); });
+  std::erase_if(out, [&](const Id& id) {
+    return id.is_hub() || !node.hub() || !node.hub()->is_registered(id);
+  });
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include "base/problems.h"
 #include "local_api/status/subjects.h"
 #include "node/coordination/kv/kv_service.h"
+#include "node/coordination/master/election_manager.h"
 #include "node/node.h"
 
 namespace ginnel {

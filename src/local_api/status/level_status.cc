@@ -4,6 +4,7 @@
 
 #include "io/clock.h"
 #include "node/node.h"
+#include "node/reporting/sighting_service.h"
 
 namespace ginnel {
 

@@ -2,6 +2,7 @@
 
 #include "io/clock.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel {
 

@@ -11,7 +11,11 @@
 #include "local_api/status/level_status.h"
 #include "local_api/status/status_tag.h"
 #include "local_api/status/subjects.h"
+#include "node/members/directory/directory_client.h"
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "proto/records/wg_client.h"
 
 namespace ginnel {
@@ -262,7 +266,7 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
     out.self.relay = doc::PeerRelay{.clients = server.slots_in_use()};
     if (server.rate() != relay::kUnlimited) out.self.relay->rate = server.rate() * 8;
   }
-  const auto [confirmed, problem] = node.hub().reachability();
+  const auto [confirmed, problem] = node.hub() ? node.hub()->reachability() : node::Reachability{};
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem)
     out.health.push_back(

@@ -5,6 +5,7 @@
 #include "local_api/status/health.h"
 #include "local_api/status/responses.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 
 namespace ginnel {
 

@@ -1,6 +1,7 @@
 #include "local_api/status/status_tag.h"
 
 #include "io/clock.h"
+#include "node/members/gossip/cluster.h"
 #include "node/node.h"
 
 namespace ginnel {

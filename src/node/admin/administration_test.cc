@@ -1,3 +1,5 @@
+#include "node/hub/registrar.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/administered_network.h"
 
 namespace ginnel::node {
@@ -235,8 +237,8 @@ TEST_F(AdministrationTest, DeferredVerificationNeverTrustsForgedListings) {
     const PeerRecord record =
         TrustStore(node.network)
             .describe(*records::parse_certificate(node.chain), SharedBytes(node.chain));
-    at("hub-b").hub().directory().publish(now(), record.id,
-                                          {record.chain, {}, 1000u + listed, keys_of(record)});
+    at("hub-b").hub()->directory().publish(now(), record.id,
+                                           {record.chain, {}, 1000u + listed, keys_of(record)});
     return node.id();
   };
   for (int i = 0; i < 40; ++i) list(token, "filler-" + std::to_string(i));

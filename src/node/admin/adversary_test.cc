@@ -4,6 +4,8 @@
 //
 // GINNEL_ADVERSARY_SEEDS sets the number of runs.
 #include "base/testing/sweep.h"
+#include "node/routing/acl/acl_enforcer.h"
+#include "node/routing/lookups.h"
 #include "node/testing/administered_network.h"
 #include "proto/records/testing/samples.h"
 

@@ -1,4 +1,6 @@
 // Owners, end dates and the audit log, on three hubs in virtual time.
+#include "node/hub/registrar.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/administered_network.h"
 #include "proto/records/audit.h"
 
@@ -252,7 +254,7 @@ TEST_F(OwnersTest, RandomChangesMatchAModel) {
     outcomes.insert(has_access);
     EXPECT_EQ(reaches(name, "admin"), has_access) << name;
     for (const char* hub : kHubNames)
-      EXPECT_EQ(at(hub).hub().is_registered(id_of(name)), has_access) << name << " " << hub;
+      EXPECT_EQ(at(hub).hub()->is_registered(id_of(name)), has_access) << name << " " << hub;
   }
   EXPECT_EQ(outcomes.size(), 2u);
 

@@ -1,4 +1,6 @@
 // The policy with complete nodes. See also tests/integration/test_policy.py.
+#include "node/hub/registrar.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/routing/routes/route_policy.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
@@ -210,7 +212,7 @@ TEST_F(PolicyTest, ForgottenEphemeralNodeGainsNothingFromAReservedName) {
   EXPECT_FALSE(reaches("early", "admin"));
   wait(120s);
   EXPECT_FALSE(reaches("early", "admin"));
-  EXPECT_TRUE(at("hub").hub().is_registered(id_of("early")));
+  EXPECT_TRUE(at("hub").hub()->is_registered(id_of("early")));
 }
 
 TEST_F(PolicyTest, EphemeralHolderKeepsAReservedNameWhileItRuns) {

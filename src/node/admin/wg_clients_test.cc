@@ -1,4 +1,5 @@
 // WireGuard clients, and who holds a name, on three hubs in virtual time.
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/administered_network.h"
 
 namespace ginnel::node {

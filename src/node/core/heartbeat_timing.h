@@ -12,6 +12,10 @@ inline constexpr Nanoseconds kNatKeepalive = 25s;
 // How long nodes take to return after a hub's outage. An idle node retries every 60 s.
 inline constexpr Nanoseconds kReconnectGrace = 75s;
 
+// How long a restarted hub collects certificates; see EnrollmentServer.
+// Nodes reconnect within 4 s: up to 2 s until their next heartbeat, plus 1.5 s for three attempts.
+inline constexpr Nanoseconds kResyncDuration = 5s;
+
 // How long a node repeats an unanswered heartbeat before it considers the hub lost.
 constexpr Nanoseconds response_timeout(Nanoseconds heartbeat) {
   return std::clamp<Nanoseconds>(2 * heartbeat, 2s, 10s);

@@ -1,5 +1,5 @@
-// The state that a node's components share. Only Node holds the whole struct; a component receives
-// the common subset in component.h, plus any other member that its constructor asks for.
+// The state that a node's components share. Subsystems are constructed from the whole struct; a
+// component receives the subset in component.h, plus any other member that it asks for.
 #pragma once
 #include "node/core/component.h"
 #include "node/core/identity/handshake_history.h"

@@ -3,6 +3,7 @@
 #pragma once
 #include <ginnel/error.h>
 
+#include "node/core/change_observer.h"
 #include "node/core/identity/trust_store.h"
 #include "node/core/session_state/session.h"
 #include "node/core/wg_client_list.h"
@@ -62,9 +63,31 @@ class SessionControl {
   /// Switches to the session key in `record`. Returns false unless `record` is a newer certificate
   /// of the same peer.
   virtual bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) = 0;
+  /// Frees what this node holds for the peer as its hub or its relay.
+  virtual void unregister(Instant now, const Id& id) = 0;
 
  protected:
   ~SessionControl() = default;
+};
+
+/// Sends frames that bypass a session's queue, so that they leave even if the session closes next.
+/// They are dropped if the session's keys have expired.
+class FrameSender {
+ public:
+  /// Sends an encoded frame that fits every path, on any route.
+  virtual void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
+                             const Address& source, ConstBytes frame, std::uint8_t ttl = 0) = 0;
+  /// Sends a frame on the current route.
+  template <wire::FrameBody Body>
+  void send_immediately(Instant now, Session& session, const Body& body) {
+    std::array<std::byte, 256> frame{};
+    if (const auto& route = session.default_route())
+      seal_and_send(now, session, *route, {},
+                    ConstBytes(frame).first(wire::write_frame(body, frame)));
+  }
+
+ protected:
+  ~FrameSender() = default;
 };
 
 /// Decides which peers are trusted.
@@ -185,46 +208,19 @@ class RegisteredPeers {
   ~RegisteredPeers() = default;
 };
 
-/// Receives changes that affect other components.
-class ChangeObserver {
- public:
-  /// The peer directory changed.
-  virtual void nodes_changed(Instant now) = 0;
-  /// `hub` lists the node with this state. If `member` is null, the node may have gone offline.
-  virtual void member_changed(Instant now, const Id& id, const Id& hub,
-                              const directory::Member* member) = 0;
-  /// The peer is about to leave the Directory, only because it is no longer watched.
-  virtual void peer_evicted(const Id& id) = 0;
-  /// A hub went online or offline.
-  virtual void hubs_changed(Instant now) = 0;
-  /// This hub's own directory has changed.
-  virtual void registrations_changed(Instant now) = 0;
-  /// This node has finished leaving the gossip cluster.
-  virtual void cluster_left(Instant now) = 0;
-  /// Pinned names, pinned addresses or sightings changed.
-  virtual void registry_changed(Instant now) = 0;
-  /// Applies the changes to the record set without waiting for the next timeout.
-  virtual void records_changed(Instant now) = 0;
-  virtual void master_changed(Instant now) = 0;
-  /// This node's certificate changed.
-  virtual void self_changed(Instant now, const PeerRecord& before) = 0;
-
- protected:
-  ~ChangeObserver() = default;
-};
-
 /// Components depend on each other cyclically, so Node fills this in after constructing them all.
 struct Services {
   NameResolver* names = nullptr;
   SessionOpener* opener = nullptr;
   SessionControl* session_control = nullptr;
+  FrameSender* frame_sender = nullptr;
   AdmissionPolicy* admission = nullptr;
   PinReclaimer* reclaimer = nullptr;
   ChannelAcl* acl = nullptr;
   ChannelDirectory* channels = nullptr;
   DirectoryService* directory = nullptr;
   SharedStateAcl* shared_acl = nullptr;
-  RegisteredPeers* registered = nullptr;
+  const RegisteredPeers* registered = nullptr;
   ChangeObserver* observer = nullptr;
 };
 

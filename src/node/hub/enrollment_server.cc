@@ -1,6 +1,7 @@
 #include "node/hub/enrollment_server.h"
 
 #include "base/problem_ids.h"
+#include "node/core/heartbeat_timing.h"
 #include "proto/records/codec.h"
 #include "proto/wire/join.h"
 
@@ -104,12 +105,6 @@ void EnrollmentServer::handle_join(Instant now, Session& session, ConstBytes bod
   pending_.emplace(id, join);
 }
 
-void EnrollmentServer::defer(Session& session, Nanoseconds retry_after) {
-  (void)sessions_.push_frame(
-      session, wire::Rejected{wire::FrameType::kJoin, RejectCode::kBusy, "the hub is busy",
-                              static_cast<std::uint16_t>(retry_after / 1ms)});
-}
-
 // Only the hub's operator can fix an internal error.
 void EnrollmentServer::reject(Instant now, Session& session, const Rejection& reason) {
   (void)sessions_.push_frame(session,
@@ -198,25 +193,6 @@ void EnrollmentServer::handle_session_up(Instant now, Session& session) {
   sessions_.send_control(
       session, wire::ControlType::kResyncRequest,
       records::encode(last_enrollment_ - std::min(last_enrollment_, kResyncGraceSeconds)));
-}
-
-// Sends the newest certificates first, since a backup is most likely to lack those.
-void EnrollmentServer::handle_resync_request(Session& hub, ConstBytes body) {
-  const auto since = out_.parsed(records::decode<std::uint64_t>(body));
-  if (!since) return;
-  std::vector<const PeerRecord*> recent;
-  for (const auto& [id, peer] : directory_.peers()) {
-    if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
-  }
-  std::ranges::sort(recent, std::ranges::greater{}, &PeerRecord::enrolled_at);
-  for (const PeerRecord* record : recent) {
-    if (SessionTable::control_outstanding(hub) > wire::kControlMessageBytesMax)
-      return out_.count_drop(DropReason::kControlBacklog);
-    sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
-  }
-  // The empty response claims that the list is complete, which a node in a large network cannot.
-  if (!directory_service_->is_partial())
-    sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
 }
 
 void EnrollmentServer::handle_resync_response(Instant now, const Session& session,

@@ -9,26 +9,15 @@
 
 namespace ginnel::node {
 
-// Nodes reconnect within 4 s: up to 2 s until their next heartbeat, plus 1.5 s for three attempts.
-inline constexpr Nanoseconds kResyncDuration = 5s;
-
 class EnrollmentServer : Component {
  public:
   EnrollmentServer(const NodeContext& context, TrustStore& trust, RecordService& records,
                    LeaseIssuer& leases)
-      : Component(context),
-        directory_service_(context.services.directory),
-        trust_(trust),
-        records_(records),
-        leases_(leases) {}
+      : Component(context), trust_(trust), records_(records), leases_(leases) {}
   void start(Instant now, const PersistentState& stored);
 
   void handle_join(Instant now, Session& session, ConstBytes body);
-  // Rejects a JOIN unseen, because the hub is overloaded.
-  void defer(Session& session, Nanoseconds retry_after);
   void handle_session_up(Instant now, Session& session);
-  // Runs on the node that the hub asks.
-  void handle_resync_request(Session& hub, ConstBytes body);
   void handle_resync_response(Instant now, const Session& session, ConstBytes body);
   void handle_stored(std::uint64_t ticket);
   void handle_store_failed(std::uint64_t ticket);
@@ -49,7 +38,6 @@ class EnrollmentServer : Component {
   void end_restore(Instant now);
   void finish(const PendingJoin& join);
 
-  Service<DirectoryService> directory_service_;
   TrustStore& trust_;
   RecordService& records_;
   LeaseIssuer& leases_;

@@ -7,7 +7,8 @@ namespace {
 
 struct EnrollmentServerTest : ComponentTest {
   RecordService replication{context(), own, trust.authority()};
-  LeaseIssuer leases{context(), own, trust, replication};
+  records::Registry registry{trust.authority(), self.identity_key};
+  LeaseIssuer leases{context(), own, trust, replication, registry};
   EnrollmentServer hub{context(), trust, replication, leases};
 };
 

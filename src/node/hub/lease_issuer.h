@@ -20,7 +20,7 @@ namespace ginnel::node {
 class LeaseIssuer : Component {
  public:
   LeaseIssuer(const NodeContext& context, const LocalIdentity& own, TrustStore& trust,
-              RecordService& records)
+              RecordService& records, const records::Registry& registry)
       : Component(context),
         names_(context.services.names),
         reclaimer_(context.services.reclaimer),
@@ -29,10 +29,10 @@ class LeaseIssuer : Component {
         trust_(trust),
         authority_(trust.authority()),
         records_(records),
-        registry_(trust.authority(), context.self.identity_key),
+        registry_(registry),
         addresses_(context, trust) {}
 
-  bool is_enabled() const { return config_.hub && !own_.uses_shared_secret(); }
+  bool is_enabled() const { return !own_.uses_shared_secret(); }
   const records::Registry& registry() const { return registry_; }
 
   // Redeems an invitation that is in the record set. The enrollment's signatures must be valid.
@@ -161,7 +161,7 @@ class LeaseIssuer : Component {
   TrustStore& trust_;
   const records::Authority& authority_;
   RecordService& records_;
-  records::Registry registry_;
+  const records::Registry& registry_;
   AddressPool addresses_;
   bool is_established_ = false;
   Instant next_conflict_warning_;

@@ -107,7 +107,6 @@ void Registrar::handle_address_changed(Instant now) {
 void Registrar::advertise(Instant now) {
   advertise_at_.reset();
   if (stun_server_) stun_server_->set_certificate(self_.chain);
-  if (!config_.hub) return;
   server_.publish(now, self_.id, {.certificate = self_.chain, .keys = keys_of(self_)});
   if (!authority_.is_hub(self_.id)) return;
   records::HubInfo info{self_.session_key, advertised_endpoints(*config_.hub),
@@ -133,7 +132,7 @@ void Registrar::set_wall(Instant now, Wall wall) {
 
 void Registrar::handle_register(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
-  if (!config_.hub || !session.id) return;
+  if (!session.id) return;
   const Endpoint observed = observed_endpoint(session, from);
   const auto message = out_.parsed(wire::parse<wire::Register>(body));
   const Peer* peer = directory_.find(*session.id);
@@ -182,7 +181,7 @@ void Registrar::handle_register(Instant now, Session& session, const wireguard::
 void Registrar::handle_heartbeat(Instant now, Session& session, const wireguard::Route& from,
                                  ConstBytes body) {
   const auto heartbeat = out_.parsed(wire::parse<wire::Heartbeat>(body));
-  if (!heartbeat || !config_.hub || !session.id) return;
+  if (!heartbeat || !session.id) return;
   if (!peer_table_.find(*session.id)) {
     return void(sessions_.push_frame(
         session, wire::Rejected{FrameType::kHeartbeat, RejectCode::kNotRegistered, "register"}));
@@ -218,7 +217,7 @@ void Registrar::handle_stun(Instant now, PathId path, const Endpoint& from, Cons
 // Each source address has one vote. The reports change nothing but this diagnosis, and the hint
 // does not repeat an address that a member has supplied.
 Reachability Registrar::reachability() const {
-  if (!config_.hub || !config_.hub->public_endpoint) return {};
+  if (!config_.hub->public_endpoint) return {};
   const Endpoint& primary = *config_.hub->public_endpoint;
   const std::vector<Endpoint> advertised = config_.hub->endpoints();
   std::set<Address> confirming, dissenting;
@@ -250,6 +249,11 @@ Reachability Registrar::reachability() const {
 
 // --- Sightings
 
+const Sighting* Registrar::find_sighting(const Id& id) const {
+  const auto seen = sightings_.find(id);
+  return seen == sightings_.end() ? nullptr : &seen->second;
+}
+
 Sighting& Registrar::record_seen(Instant now, const Id& id, Instant seen) {
   observer_->registry_changed(now);
   unsaved_sightings_.insert(id);
@@ -260,14 +264,13 @@ Sighting& Registrar::record_seen(Instant now, const Id& id, Instant seen) {
 }
 
 void Registrar::record_version(Instant now, const Id& id, std::string_view software_version) {
-  if (config_.hub && !software_version.empty())
-    record_seen(now, id, now).software_version = software_version;
+  if (!software_version.empty()) record_seen(now, id, now).software_version = software_version;
 }
 
 void Registrar::handle_goodbye(Instant now, const Id& id) {
   server_.remove(now, id, directory::Removal::Reason::kStopped);
   unregister(now, id);
-  if (config_.hub) record_seen(now, id, now).has_stopped = true;
+  record_seen(now, id, now).has_stopped = true;
 }
 
 void Registrar::handle_records(Instant now, const RecordChanges& changes) {
@@ -284,7 +287,7 @@ void Registrar::handle_records(Instant now, const RecordChanges& changes) {
 void Registrar::store_sightings() {
   for (const Id& id : std::exchange(unsaved_sightings_, {})) {
     if (!has_lease(authority_, id)) sightings_.erase(id);
-    if (!config_.hub || own_.uses_shared_secret()) continue;
+    if (own_.uses_shared_secret()) continue;
     const auto seen = sightings_.find(id);
     out_.store(kSightingRowPrefix + id.text(),
                seen == sightings_.end() ? ByteVector() : records::encode(seen->second));
@@ -330,7 +333,7 @@ void Registrar::refresh_listings(Instant now) {
 }
 
 void Registrar::pump_directory(Instant now, Session& session) {
-  if (!config_.hub || !session.id || !session.has_streams()) return;
+  if (!session.id || !session.has_streams()) return;
   const auto send = [&](ConstBytes body) {
     return sessions_.send_control(session, wire::ControlType::kDirectory, body);
   };
@@ -357,7 +360,6 @@ std::optional<Instant> Registrar::next_expiry_sweep() const {
 }
 
 void Registrar::handle_timeout(Instant now) {
-  if (!config_.hub) return;
   while (dialing_.take_expired(now)) {
   }
   if (now - last_expiry_sweep_ >= kExpirySweepInterval) expire_silent_nodes(now);

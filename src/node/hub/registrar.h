@@ -1,4 +1,4 @@
-// Registration on a hub: REGISTER, HEARTBEAT, STUN and the directory. Inactive on peers.
+// Registration on a hub: REGISTER, HEARTBEAT, STUN and the directory.
 #pragma once
 #include "node/core/identity/stored_peers.h"
 #include "node/hub/peer_table.h"
@@ -47,14 +47,12 @@ class Registrar final : Component, public RegisteredPeers {
         epoch_(epoch),
         peer_table_(context.config.hub_heartbeat) {}
 
-  // Requires Config::hub.
   void start(Instant now, const PersistentState& stored);
   // Reconnects to the previously registered nodes, at the caller's pace.
   bool can_dial_next_peer() const { return !undialed_.empty() && dialing_.size() < kDialsMax; }
   void dial_next_peer(Instant now);
 
   // --- Queries
-  bool uses_shared_secret() const { return own_.uses_shared_secret(); }
   const RegisteredNode* find_registered(const Id& id) const { return peer_table_.find(id); }
   bool is_registered(const Id& id) const override { return find_registered(id) != nullptr; }
   const std::map<Id, RegisteredNode>& registered() const { return peer_table_.entries(); }
@@ -62,6 +60,7 @@ class Registrar final : Component, public RegisteredPeers {
   directory::Server& directory() { return server_; }
   const directory::Server& directory() const { return server_; }
   const std::map<Id, Sighting>& sightings() const { return sightings_; }
+  const Sighting* find_sighting(const Id& id) const;
   Reachability reachability() const;
 
   // --- Message handlers

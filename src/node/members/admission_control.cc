@@ -1,5 +1,7 @@
 #include "node/members/admission_control.h"
 
+#include "node/hub/lease_issuer.h"
+
 #include <algorithm>
 
 #include "proto/wire/identity.h"
@@ -119,7 +121,7 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
                     .value_or(Rejection{RejectCode::kNameTaken, "too many pinned names"}));
   if (*pinned && record.is_verified) schedule_store(now);
   track_end(record);
-  leases_.handle_admitted(now, certificate);
+  if (leases_) leases_->handle_admitted(now, certificate);
   return record;
 }
 
@@ -128,17 +130,17 @@ void AdmissionControl::offer_remedy(Instant now, Session& session, ConstBytes ch
   const bool needs_lease = code == RejectCode::kUnconfirmed ||
                            code == RejectCode::kCertificateExpired ||
                            code == RejectCode::kNameTaken || code == RejectCode::kAddressTaken;
-  if (!needs_lease || !leases_.is_enabled()) return;
+  if (!needs_lease || !leases_ || !leases_->is_enabled()) return;
   const auto certificate = trust_.authenticate(chain);
   if (!certificate || certificate->session != session.key) return;
   // The node may not know that its lease is void, or which hubs can sign another.
   if (code != RejectCode::kCertificateExpired) records_.send_proof(now, session);
-  leases_.renew(now, session, *certificate);
+  leases_->renew(now, session, *certificate);
 }
 
 void AdmissionControl::handle_renew(Instant now, Session& session) {
   const Peer* peer = directory_.find(*session.id);
-  if (peer) leases_.renew(now, session, *trust_.parse(peer->record.chain));
+  if (peer) leases_->renew(now, session, *trust_.parse(peer->record.chain));
 }
 
 // A node can put any key in its certificate, so several claims may coexist until a handshake proves
@@ -167,7 +169,7 @@ std::optional<Rejection> AdmissionControl::check_wg_client_conflict(
 // Shared-secret networks do not persist pins: without revocation, a lost node would hold its name
 // forever.
 void AdmissionControl::schedule_store(Instant now) {
-  if (hub_.uses_shared_secret()) return void(trust_.pins().take_unsaved());
+  if (trust_.authority().uses_shared_secret()) return void(trust_.pins().take_unsaved());
   if (!pins_due_) pins_due_ = now + kPinsStoreDelay;
 }
 
@@ -175,7 +177,7 @@ void AdmissionControl::handle_timeout(Instant now) {
   if (!pins_due_ || *pins_due_ > now) return;
   pins_due_.reset();
   out_.store(trust_.pins().take_unsaved());
-  hub_.store_sightings();
+  if (hub_) hub_->store_sightings();
 }
 
 std::optional<Instant> AdmissionControl::next_timeout() const {

@@ -1,4 +1,5 @@
 #include "base/problem_ids.h"
+#include "node/routing/routes/route_selector.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

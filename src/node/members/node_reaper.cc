@@ -1,5 +1,7 @@
 #include "node/members/node_reaper.h"
 
+#include "node/hub/lease_issuer.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -11,7 +13,7 @@ constexpr Nanoseconds kBacklogSweepInterval = 100ms;
 
 bool NodeReaper::is_listed(const Id& id) const {
   const Peer* peer = directory_.find(id);
-  return id == self_.id || hub_.is_registered(id) || (peer && peer->is_online());
+  return id == self_.id || (hub_ && hub_->is_registered(id)) || (peer && peer->is_online());
 }
 
 bool NodeReaper::is_present(Instant now, const Id& id) const {
@@ -23,8 +25,8 @@ bool NodeReaper::is_present(Instant now, const Id& id) const {
 }
 
 bool NodeReaper::has_stopped(const Id& id) const {
-  const auto seen = hub_.sightings().find(id);
-  return seen != hub_.sightings().end() && seen->second.has_stopped;
+  const Sighting* seen = hub_ ? hub_->find_sighting(id) : nullptr;
+  return seen && seen->has_stopped;
 }
 
 // A name that an admin has chosen does not pass early to a node that chose it for itself.
@@ -96,13 +98,13 @@ void NodeReaper::release_ephemeral(Instant now, const Id& id, const std::string&
 // replica, and keeps its name.
 std::optional<Id> NodeReaper::find_heir(const Id& crashed) const {
   const Pins::Entry* holder = pins_.find(crashed);
-  if (!config_.hub || !holder || has_stopped(crashed)) return std::nullopt;
-  const auto seen = hub_.sightings().find(crashed);
-  std::uint64_t latest = seen == hub_.sightings().end() ? 0 : seen->second.last_seen;
+  if (!hub_ || !holder || has_stopped(crashed)) return std::nullopt;
+  const Sighting* seen = hub_->find_sighting(crashed);
+  std::uint64_t latest = seen ? seen->last_seen : 0;
   std::optional<Id> out;
   for (const Id& id : pins_.ephemeral()) {
     const Pins::Entry& pin = *pins_.find(id);
-    if (pin.provenance.issuer != self_.id || pin.enrolled_at < latest || !hub_.is_registered(id) ||
+    if (pin.provenance.issuer != self_.id || pin.enrolled_at < latest || !hub_->is_registered(id) ||
         pin.name != records::with_suffix(holder->name, id))
       continue;
     latest = pin.enrolled_at;
@@ -117,7 +119,7 @@ void NodeReaper::offer_names(Instant now) {
     Session* session = find(heir.first);
     const Peer* peer = directory_.find(heir.first);
     return heir.second <= now || !session || !peer ||
-           !leases_.offer_name(now, *session, *records::parse_certificate(peer->record.chain));
+           !leases_->offer_name(now, *session, *records::parse_certificate(peer->record.chain));
   });
 }
 
@@ -142,14 +144,14 @@ void NodeReaper::sweep(Instant now) {
 }
 
 void NodeReaper::forget(Instant now, const Id& id) {
-  hub_.unregister(now, id);
+  session_control_->unregister(now, id);
   if (const Session* session = find(id))
     session_control_->drop_session(session->handle, {Errc::kUnreachable, "the peer is gone", ""});
   if (const Peer* peer = directory_.find(id);
       peer && directory_.key_owner(peer->record.session_key).value_or(id) == id)
     handshakes_.forget(now, peer->record.session_key);
   sessions_.forget(id);
-  hub_.directory().remove(now, id, directory::Removal::Reason::kSilent);
+  if (hub_) hub_->directory().remove(now, id, directory::Removal::Reason::kSilent);
   nodes_.remove(id);
   tracked_.erase(id);
   emit(PeerChanged{id});

@@ -7,12 +7,13 @@
 #include <set>
 
 #include "node/core/identity/handshake_history.h"
-#include "node/hub/lease_issuer.h"
 #include "node/hub/registrar.h"
 #include "node/members/gossip/cluster.h"
 #include "node/paths/hub_client/hub_client.h"
 
 namespace ginnel::node {
+
+class LeaseIssuer;
 
 /// How long an ephemeral node can be offline before it is forgotten.
 inline constexpr Nanoseconds kEphemeralTimeout = 60s;
@@ -20,7 +21,7 @@ inline constexpr Nanoseconds kEphemeralTimeout = 60s;
 class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
-             Registrar& hub, LeaseIssuer& leases, const HubClient& hub_client,
+             Registrar* hub, LeaseIssuer* leases, const HubClient& hub_client,
              GossipCluster& cluster)
       : Component(context),
         session_control_(context.services.session_control),
@@ -63,8 +64,8 @@ class NodeReaper final : Component, public PinReclaimer {
   Pins& pins_;
   Directory& nodes_;
   HandshakeHistory& handshakes_;
-  Registrar& hub_;
-  LeaseIssuer& leases_;
+  Registrar* const hub_;       // null unless this node is a hub
+  LeaseIssuer* const leases_;  // null unless this node is a hub
   const HubClient& hub_client_;
   GossipCluster& cluster_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently

@@ -149,7 +149,7 @@ class PathManager : Component {
   void publish_mtu(Session& session);
 
   Service<SessionControl> session_control_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   const LocalEndpoints& local_endpoints_;
   Rng& rng_;  // forked for each agent
   path::ProbeBudget budget_;

@@ -9,7 +9,7 @@ namespace ginnel::node {
 
 class LinkMap : Component {
  public:
-  LinkMap(const NodeContext& node, const Registrar& hub) : Component(node), hub_(hub) {}
+  LinkMap(const NodeContext& node, const Registrar* hub) : Component(node), hub_(hub) {}
 
   // Returns the responding hub, possibly this node. LinksReceived follows. Fails with
   // kHubUnreachable.
@@ -21,7 +21,7 @@ class LinkMap : Component {
  private:
   wire::Links collect_links() const;
 
-  const Registrar& hub_;
+  const Registrar* const hub_;  // null unless this node is a hub
   std::optional<Id> pending_hub_;
 };
 

@@ -1,3 +1,6 @@
+#include "node/reporting/link_map.h"
+#include "node/messaging/message_sender.h"
+#include "node/paths/hub_client/hub_client.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -59,11 +59,12 @@ std::optional<wire::NodeSighting> SightingService::find(Instant now, const Id& i
 }
 
 wire::NodeSighting SightingService::own_sighting(Instant now, const Id& id) const {
-  wire::NodeSighting out{.id = id, .is_online = id == self_.id || hub_.is_registered(id)};
-  if (const auto seen = hub_.sightings().find(id); seen != hub_.sightings().end()) {
-    out.has_stopped = seen->second.has_stopped;
-    out.last_seen = seen->second.last_seen;
-    out.software_version = seen->second.software_version;
+  wire::NodeSighting out{.id = id,
+                         .is_online = id == self_.id || (hub_ && hub_->is_registered(id))};
+  if (const Sighting* seen = hub_ ? hub_->find_sighting(id) : nullptr) {
+    out.has_stopped = seen->has_stopped;
+    out.last_seen = seen->last_seen;
+    out.software_version = seen->software_version;
   }
   if (id == self_.id) out.software_version = config_.software_version;
   if (!out.is_online) return out;
@@ -90,7 +91,7 @@ void SightingService::handle_request(Instant now, Session& session, ConstBytes b
     return true;
   };
   if (!request->from) add(self_.id);
-  const auto& all = hub_.sightings();
+  const auto& all = hub_->sightings();
   auto next = request->from ? all.lower_bound(*request->from) : all.begin();
   while (next != all.end() && add(next->first)) ++next;
   if (next != all.end()) out.next = next->first;

@@ -9,7 +9,7 @@ namespace ginnel::node {
 class SightingService : Component {
  public:
   SightingService(const NodeContext& node, const records::Authority& authority,
-                  const Registrar& hub, const HealthReports& health)
+                  const Registrar* hub, const HealthReports& health)
       : Component(node), authority_(authority), hub_(hub), health_(health) {}
 
   // --- Application API
@@ -38,7 +38,7 @@ class SightingService : Component {
   bool is_recent(Instant now) const;
 
   const records::Authority& authority_;
-  const Registrar& hub_;
+  const Registrar* const hub_;  // null unless this node is a hub
   const HealthReports& health_;
   std::map<Id, Transfer> transfers_;  // by hub
   std::map<Id, wire::NodeSighting> received_;

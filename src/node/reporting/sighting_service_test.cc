@@ -1,3 +1,4 @@
+#include "node/reporting/sighting_service.h"
 #include "base/problem_ids.h"
 #include "node/testing/administered_network.h"
 

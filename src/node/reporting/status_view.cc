@@ -40,7 +40,7 @@ PathInfo StatusView::path_of(Instant now, const Session& session) const {
 
 // Peers measure their hub link more often than the hub does, so use their reports.
 void StatusView::fill_from_link_report(const Session& session, PathInfo& out) const {
-  const RegisteredNode* entry = session.id ? hub_.find_registered(*session.id) : nullptr;
+  const RegisteredNode* entry = hub_ && session.id ? hub_->find_registered(*session.id) : nullptr;
   if (!entry) return;
   const auto link = std::ranges::find(entry->links, self_.id, &wire::LinkReport::peer);
   if (link == entry->links.end() || link->rtt_us == 0) return;
@@ -131,8 +131,8 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   const bool rejected = session && session->rejection();  // rejections are not activity
   const bool is_active = last_received && now - *last_received < kActivityWindow && !rejected;
   const bool is_online_hub = session && session->is_to_online_hub();
-  if (is_active || is_online_hub || peer.is_online() || hub_.find_registered(peer.record.id))
-    return PeerState::kOnline;
+  const bool is_registered = hub_ && hub_->is_registered(peer.record.id);
+  if (is_active || is_online_hub || peer.is_online() || is_registered) return PeerState::kOnline;
   // Without a hub there is no liveness information, so assume that an idle direct peer is online. A
   // dead direct path is dropped on the next send; a relay is lost with its hub.
   const bool has_path = session && session->has_key_pair && !rejected;
@@ -212,7 +212,7 @@ StatusSnapshot StatusView::snapshot_without_peers(Instant now) const {
   out.name = self_.name;
   out.addresses = to_strings(self_.addresses);
   out.session_key = device_.public_key().base64();
-  out.uses_shared_secret = hub_.uses_shared_secret();
+  out.uses_shared_secret = trust_.authority().uses_shared_secret();
   out.hubs = hubs();
   out.nat = local_endpoints_.nat_class();
   out.udp = udp_state(now);

@@ -12,12 +12,13 @@ namespace ginnel::node {
 
 class StatusView : Component {
  public:
-  StatusView(const NodeContext& context, const LocalEndpoints& local_endpoints,
-             const PathManager& paths, const Registrar& hub, const HubClient& hub_client,
-             const TransportManager& transports)
+  StatusView(const NodeContext& context, const TrustStore& trust,
+             const LocalEndpoints& local_endpoints, const PathManager& paths, const Registrar* hub,
+             const HubClient& hub_client, const TransportManager& transports)
       : Component(context),
         names_(context.services.names),
         admission_(context.services.admission),
+        trust_(trust),
         local_endpoints_(local_endpoints),
         paths_(paths),
         hub_(hub),
@@ -58,9 +59,10 @@ class StatusView : Component {
 
   Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
+  const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;
   const PathManager& paths_;
-  const Registrar& hub_;
+  const Registrar* const hub_;  // null unless this node is a hub
   const HubClient& hub_client_;
   NodeCounters counters_;
   const TransportManager& transports_;

@@ -5,6 +5,9 @@
 
 #include "base/testing/vectors.h"
 #include "node/members/gossip/gossip_authenticator.h"
+#include "node/messaging/message_sender.h"
+#include "node/messaging/pings.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 #include "proto/stun/wire.h"
 #include "proto/wire/acknowledgement.h"

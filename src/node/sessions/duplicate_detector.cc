@@ -66,9 +66,8 @@ void DuplicateDetector::accept_candidate(Instant now, Session& session, ConstByt
   if (!device_.accept_quarantined(now, handle, is_other_incarnation)) return;
   session.key_pair_created = device_.current_key_pair(handle)->created();
   session_manager_.handle_device_events(now);
-  delegate_.record_activity(now, session, from);
   ByteVector bytes = to_vector(packet);
-  if (!bytes.empty()) delegate_.handle_plaintext(now, session, from, bytes);
+  delegate_.handle_candidate_accepted(now, session, from, bytes);
 }
 
 void DuplicateDetector::reject_duplicate(Instant now, Session& session) {

@@ -14,12 +14,11 @@ namespace ginnel::node {
 
 class DuplicateDetector : Component {
  public:
-  /// Receives the deferred packet of an accepted candidate.
   class Delegate {
    public:
-    virtual void record_activity(Instant now, Session& session, const wireguard::Route& from) = 0;
-    virtual void handle_plaintext(Instant now, Session& session, const wireguard::Route& from,
-                                  Bytes plaintext) = 0;
+    /// `packet` is the one that was deferred, and may be empty.
+    virtual void handle_candidate_accepted(Instant now, Session& session,
+                                           const wireguard::Route& from, Bytes packet) = 0;
 
    protected:
     ~Delegate() = default;

@@ -16,7 +16,7 @@ void Evictor::handle_trust_changed(Instant now) {
   revalidate_sessions(now);
   evict_too_old(now);
   for (const Id& id : removed) {
-    hub_.unregister(now, id);
+    session_control_.unregister(now, id);
     nodes_.remove(id);
     emit(PeerChanged{id});
   }
@@ -100,13 +100,14 @@ void Evictor::evict_disallowed(Instant now) {
 // heartbeats.
 void Evictor::send_final_rejection(Instant now, Session& session, RejectCode code,
                                    std::string_view text) {
-  if (!hub_.is_registered(*session.id) || !admission_.may_send_rejection(*session.id)) return;
+  if (!hub_ || !hub_->is_registered(*session.id) || !admission_.may_send_rejection(*session.id))
+    return;
   packets_.send_immediately(now, session, wire::Rejected{wire::FrameType::kHello, code, text});
 }
 
 // Suspends the KCP streams instead of discarding them, because the peer may be readmitted.
 void Evictor::evict(Instant now, Session& session, const Error& reason) {
-  hub_.unregister(now, *session.id);
+  session_control_.unregister(now, *session.id);
   if (session.is_to_hub()) hub_client_.mark_lost(now, session);
   messaging_.suspend(session, reason);
   session_control_.drop_session(session.handle, reason);

@@ -9,7 +9,7 @@ namespace ginnel::node {
 class Evictor : Component {
  public:
   Evictor(const NodeContext& context, TrustStore& trust, Directory& nodes,
-          AdmissionControl& admission, SessionControl& session_control, Registrar& hub,
+          AdmissionControl& admission, SessionControl& session_control, Registrar* hub,
           HubClient& hub_client, Messaging& messaging, PacketBuilder& packets)
       : Component(context),
         trust_(trust),
@@ -40,7 +40,7 @@ class Evictor : Component {
   Directory& nodes_;
   AdmissionControl& admission_;
   SessionControl& session_control_;
-  Registrar& hub_;
+  Registrar* const hub_;  // null unless this node is a hub
   HubClient& hub_client_;
   Messaging& messaging_;
   PacketBuilder& packets_;

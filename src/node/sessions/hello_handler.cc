@@ -80,7 +80,7 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
     return;
   // A peer that crashes and is rolled back finds its session still open here.
   if (session.is_ready()) {
-    if (session.id) hub_.unregister(now, *session.id);
+    if (session.id) session_manager_.unregister(now, *session.id);
     session.hello.start(now);
   }
   session.hello.send_once();
@@ -115,7 +115,7 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
   sessions_.bind(session, record.id);
   session_manager_.record_handshake(now, session);
   admission_.track_expiry(record.not_after);
-  hub_.record_version(now, record.id, hello.software_version);
+  if (hub_) hub_->record_version(now, record.id, hello.software_version);
   delegate_.handle_peer_accepted(now, session,
                                  {.epoch = hello.epoch,
                                   .was_ready = was_ready,
@@ -130,7 +130,7 @@ void HelloHandler::assign_key_owner(Instant now, Session& session, const PeerRec
   const Error reason{Errc::kUnreachable, "peer's session key belongs to another node", ""};
   for (const Id& id : directory_.claimants(record.session_key)) {
     if (id == record.id) continue;
-    hub_.unregister(now, id);
+    session_manager_.unregister(now, id);
     if (session.id == id) {
       messaging_.end_session(session, reason);
       session.packets.clear();
@@ -227,7 +227,11 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
 void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body) {
   const auto goodbye = out_.parsed(wire::parse<wire::Goodbye>(body));
   if (!goodbye || !session.id) return;
-  hub_.handle_goodbye(now, *session.id);
+  if (hub_) {
+    hub_->handle_goodbye(now, *session.id);
+  } else {
+    session_manager_.unregister(now, *session.id);
+  }
   if (session.is_to_hub()) {
     const std::chrono::milliseconds downtime(goodbye->downtime_ms);
     return hub_client_.handle_goodbye(now, session, downtime);

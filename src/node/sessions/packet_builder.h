@@ -17,7 +17,7 @@
 
 namespace ginnel::node {
 
-class PacketBuilder : Component {
+class PacketBuilder final : Component, public FrameSender {
  public:
   /// The rest of the node gets a turn after this many packets, which fit one UDP GSO send.
   static constexpr std::size_t kBurstPacketsMax = 44;
@@ -25,7 +25,7 @@ class PacketBuilder : Component {
   PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
                 PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
                 LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
-                RecordService& records, Registrar& hub, HubClient& hub_client,
+                RecordService& records, Registrar* hub, HubClient& hub_client,
                 const Connector& connector, const StatusView& status)
       : Component(context),
         rng_(rng),
@@ -55,18 +55,8 @@ class PacketBuilder : Component {
   }
   /// Queues a packet that this hub relays. `to` may be behind another hub.
   void send_relayed(const Transmit& to, ConstBytes relayed);
-  /// Bypasses the session's queue, so that the frame is sent even if the session closes next.
-  /// The frame leaves on the current route, or is dropped if the session's keys have expired.
-  template <wire::FrameBody Body>
-  void send_immediately(Instant now, Session& session, const Body& body) {
-    std::array<std::byte, 256> frame{};
-    if (const auto& route = session.default_route())
-      seal_and_send(now, session, *route, {},
-                    ConstBytes(frame).first(wire::write_frame(body, frame)));
-  }
-  // Likewise for an encoded frame that fits every path, on any route.
   void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
-                     const Address& source, ConstBytes frame, std::uint8_t ttl = 0);
+                     const Address& source, ConstBytes frame, std::uint8_t ttl = 0) override;
 
  private:
   struct Composed {
@@ -124,7 +114,7 @@ class PacketBuilder : Component {
   Messaging& messaging_;
   GossipCluster& cluster_;
   RecordService& records_;
-  Registrar& hub_;
+  Registrar* const hub_;  // null unless this node is a hub
   HubClient& hub_client_;
   const Connector& connector_;
   const StatusView& status_;

@@ -110,7 +110,7 @@ std::optional<wireguard::Route> SessionManager::initial_route(const Peer& peer) 
   const std::vector<path::Relay> relays = paths_.relays_to(peer.record.id);
   if (!relays.empty()) return wireguard::Route{relays.front().path, relays.front().endpoint};
   // A hub reaches its registered peers directly.
-  if (const RegisteredNode* registered = hub_.find_registered(peer.record.id)) {
+  if (const RegisteredNode* registered = hub_ ? hub_->find_registered(peer.record.id) : nullptr) {
     if (registered->endpoint.port != 0) return wireguard::Route{kSocket, registered->endpoint};
   }
   return std::nullopt;
@@ -244,6 +244,11 @@ void SessionManager::record_handshake(Instant now, const Session& session) {
   if (!session.id && !session.wg_client && !session.is_to_hub()) return;
   const auto max_timestamp = device_.last_accepted_timestamp(session.handle);
   if (max_timestamp) handshakes_.record_accepted(now, session.key, *max_timestamp);
+}
+
+void SessionManager::unregister(Instant now, const Id& id) {
+  if (hub_) return hub_->unregister(now, id);
+  relay_.release(id);
 }
 
 void SessionManager::drop_session(wireguard::PeerHandle handle, const Error& reason) {

@@ -31,8 +31,8 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
 
   SessionManager(const NodeContext& context, Delegate& delegate, const LocalIdentity& identity,
                  Directory& nodes, HandshakeHistory& handshakes, AdmissionPolicy& admission,
-                 PathManager& paths, TransportManager& transports, Registrar& hub,
-                 HubClient& hub_client, NodeCounters& counters)
+                 PathManager& paths, TransportManager& transports, RelayServer& relay,
+                 Registrar* hub, HubClient& hub_client, NodeCounters& counters)
       : Component(context),
         delegate_(delegate),
         identity_(identity),
@@ -41,6 +41,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
         admission_(admission),
         paths_(paths),
         transports_(transports),
+        relay_(relay),
         hub_(hub),
         hub_client_(hub_client),
         counters_(counters) {}
@@ -54,6 +55,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   void set_direct_route(Instant now, Session& session,
                         const std::optional<wireguard::Route>& route) override;
   bool apply_key_rotation(Instant now, Session& session, const PeerRecord& record) override;
+  void unregister(Instant now, const Id& id) override;
 
   /// Drains the WireGuard device's events.
   void handle_device_events(Instant now);
@@ -80,7 +82,8 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   AdmissionPolicy& admission_;
   PathManager& paths_;
   TransportManager& transports_;
-  Registrar& hub_;
+  RelayServer& relay_;
+  Registrar* const hub_;  // null unless this node is a hub
   HubClient& hub_client_;
   NodeCounters& counters_;
   std::list<wireguard::PeerHandle> provisional_;  // oldest first; some may have authenticated since

@@ -1,5 +1,7 @@
 // Test fixture: three hubs without keys, and a peer that holds the only admin key.
 #pragma once
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
 #include "node/testing/forgery.h"
 #include "node/testing/network.h"
 #include "proto/records/codec.h"

@@ -44,6 +44,7 @@ struct FakeServices final : NameResolver,
     session.route = route;
   }
   void set_direct_route(Instant, Session&, const std::optional<wireguard::Route>&) override {}
+  void unregister(Instant, const Id&) override {}
   bool apply_key_rotation(Instant, Session&, const PeerRecord&) override { return false; }
   Result<PeerRecord, Rejection> admit(Instant, ConstBytes) override { return Fail(Rejection{}); }
   Result<PeerRecord, Rejection> admit_listed(Instant now, ConstBytes chain) override {
@@ -83,6 +84,7 @@ struct FakeServices final : NameResolver,
   void registry_changed(Instant) override {}
   void records_changed(Instant) override {}
   void master_changed(Instant) override {}
+  void route_changed(Instant, Session&) override {}
   void self_changed(Instant, const PeerRecord&) override {}
 
   SessionTable& sessions;
@@ -142,7 +144,8 @@ class ComponentTest : public ::testing::Test {
   IdleTracker idle{config, now};
   WorkBudget work;
   FakeServices fake{sessions, directory};
-  Services services{&fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake, &fake};
+  Services services{&fake, &fake, &fake, nullptr, &fake, &fake,
+                    &fake, &fake, &fake, &fake,   &fake, &fake};
   std::uint32_t handles = 0;
 };
 

@@ -5,6 +5,7 @@
 #include "base/problems.h"
 #include "node/sessions/authorization.h"
 #include "node/testing/impostor.h"
+#include "proto/acl/messages.h"
 #include "proto/path/wire.h"
 #include "proto/raft/conf_change.h"
 #include "proto/raft/message.h"

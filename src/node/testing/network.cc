@@ -1,5 +1,9 @@
 #include "node/testing/network.h"
 
+#include "node/admin/administration.h"
+#include "node/messaging/message_receiver.h"
+#include "node/reporting/status_view.h"
+
 namespace ginnel::node {
 
 void Wire::send(const Endpoint& from, const Endpoint& to, ConstBytes bytes) {

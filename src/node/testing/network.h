@@ -10,6 +10,7 @@
 #include <functional>
 
 #include "base/drain.h"
+#include "node/admin/admin_keys.h"
 #include "node/core/identity/bootstrap.h"
 #include "node/core/identity/joiner.h"
 #include "node/node.h"

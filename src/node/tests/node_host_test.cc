@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <set>
 
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -1,6 +1,7 @@
 // Deregistration with complete nodes.
 
 #include "base/problem_ids.h"
+#include "node/paths/hub_client/hub_client.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

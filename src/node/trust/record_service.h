@@ -25,6 +25,8 @@ struct RecordChanges {
   bool affects_trust = false;               // memberships, names, tags or policy
 
   bool empty() const { return records.empty() && !affects_trust; }
+  // Whether the set of hubs, or their keys or addresses, may have changed.
+  bool affects_hubs() const { return affects_trust || has<records::HubInfo>(); }
   template <class... T>
   bool has() const {
     return std::ranges::any_of(

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "io/testing/temporary_directory.h"
+#include "node/admin/administration.h"
 #include "node/testing/network.h"
 #include "runtime/engine/state_loader.h"
 #include "runtime/engine/state_writer.h"

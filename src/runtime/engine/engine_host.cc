@@ -5,6 +5,8 @@
 #include "io/clock.h"
 #include "io/underlay.h"
 #include "node/node.h"
+#include "node/paths/hub_client/hub_client.h"
+#include "node/routing/wg_clients/wg_client_manager.h"
 #include "runtime/engine/engine.h"
 #include "store/enrollment.h"
 

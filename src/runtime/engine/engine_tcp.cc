@@ -5,6 +5,7 @@
 #include "config/values.h"
 #include "io/clock.h"
 #include "node/node.h"
+#include "node/paths/tcp_fallback/transport_manager.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::runtime {

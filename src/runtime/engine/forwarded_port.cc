@@ -6,6 +6,7 @@
 #include "config/values.h"
 #include "io/clock.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 #include "runtime/portmap/lan.h"
 #include "runtime/portmap/router_link.h"
 

@@ -2,6 +2,7 @@
 // docs/design/runtime.md: nothing leaves a node before the commit that it depends on, and nothing
 // else waits for a commit.
 #include "node/testing/administered_network.h"
+#include "node/trust/certificate_manager.h"
 #include "runtime/engine/state_writer.h"
 
 namespace ginnel::node {

@@ -4,6 +4,8 @@
 
 #include "daemon/api/map_api.h"
 #include "local_api/status/documents.h"
+#include "node/reporting/link_map.h"
+#include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {

@@ -1,7 +1,7 @@
 #include "node/members/directory/directory_client.h"
 
-#include "node/hub/enrollment_server.h"
 #include "node/paths/hub_client/peer_cache.h"
+#include "proto/records/codec.h"
 
 namespace ginnel::node {
 namespace {
@@ -69,7 +69,7 @@ void DirectoryClient::set_global(Instant now, GlobalRole role, bool is_set) {
 void DirectoryClient::publish_profile(Instant now) {
   for (auto& [hub, view] : views_) view.has_sent_profile = false;
   for (const auto& [handle, session] : sessions_.hubs()) wake(*session);
-  if (config_.hub) hub_.directory().handle_profile(now, self_.id, encode(profile_));
+  if (hub_) hub_->directory().handle_profile(now, self_.id, encode(profile_));
 }
 
 // --- Hubs
@@ -116,8 +116,26 @@ void DirectoryClient::handle_goodbye(Instant now, const Session& session, ConstB
   const Id& id = *session.id;
   subscribers_.set_stopped(id, true);
   awaited_.erase(id);
-  if (hub_.is_registered(id)) has_last_node_left_ = hub_.registered_count() == 1;
+  if (hub_ && hub_->is_registered(id)) has_last_node_left_ = hub_->registered_count() == 1;
   review_at(now);
+}
+
+// Sends the newest certificates first, since a backup is most likely to lack those.
+void DirectoryClient::handle_resync_request(Session& hub, ConstBytes body) {
+  const auto since = out_.parsed(records::decode<std::uint64_t>(body));
+  if (!since) return;
+  std::vector<const PeerRecord*> recent;
+  for (const auto& [id, peer] : directory_.peers()) {
+    if (peer.record.enrolled_at >= *since && !id.is_hub()) recent.push_back(&peer.record);
+  }
+  std::ranges::sort(recent, std::ranges::greater{}, &PeerRecord::enrolled_at);
+  for (const PeerRecord* record : recent) {
+    if (SessionTable::control_outstanding(hub) > wire::kControlMessageBytesMax)
+      return out_.count_drop(DropReason::kControlBacklog);
+    sessions_.send_control(hub, wire::ControlType::kResyncResponse, record->chain);
+  }
+  // The empty response claims that the list is complete, which a node in a large network cannot.
+  if (!is_partial()) sessions_.send_control(hub, wire::ControlType::kResyncResponse, {});
 }
 
 void DirectoryClient::handle_hubs_changed(Instant now) {
@@ -155,8 +173,8 @@ void DirectoryClient::pump(Instant now, Session& session) {
 }
 
 void DirectoryClient::read_own_directory(Instant now) {
-  if (!config_.hub) return;
-  directory::Server& server = hub_.directory();
+  if (!hub_) return;
+  directory::Server& server = hub_->directory();
   const auto send_watch = [&](ConstBytes body) { return server.handle_watch(self_.id, body); };
   ByteVector update;
   const auto receive = [&](ConstBytes body) {
@@ -209,7 +227,7 @@ bool DirectoryClient::is_current(Instant now, std::span<const directory::Key> ke
 
 // Whether the silence of a subscriber is its own outage rather than ours.
 bool DirectoryClient::is_connected(Instant now) const {
-  return hub_.registered_count() > 0 || has_last_node_left_ || is_current(now, {});
+  return (hub_ && hub_->registered_count() > 0) || has_last_node_left_ || is_current(now, {});
 }
 
 ChannelDirectory::Coverage DirectoryClient::coverage(Instant now, const KcpStreamKey& channel) {
@@ -250,7 +268,7 @@ void DirectoryClient::review_at(Instant at) {
 void DirectoryClient::review(Instant now) {
   watches_.review_size();
   if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.paths_changed();
-  if (hub_.registered_count() > 0) has_last_node_left_ = false;
+  if (hub_ && hub_->registered_count() > 0) has_last_node_left_ = false;
   const bool before = was_complete_;
   const auto is_selective = [&](const auto& entry) {
     return watches_.is_online(entry.first) && !entry.second.watches.mode_of(directory::kAll);
@@ -258,11 +276,11 @@ void DirectoryClient::review(Instant now) {
   if (std::ranges::any_of(views_, is_selective)) was_complete_ = false;
   if (is_current(now, kAllKeys)) was_complete_ = true;
   subscribers_.set_connected(now, is_connected(now));
-  if (config_.hub) {
+  if (hub_) {
     await_subscribers(now);
-    hub_.directory().set_completeness(now, !was_complete_      ? Completeness::kWaiting
-                                           : indirect_.empty() ? Completeness::kComplete
-                                                               : Completeness::kPartial);
+    hub_->directory().set_completeness(now, !was_complete_      ? Completeness::kWaiting
+                                            : indirect_.empty() ? Completeness::kComplete
+                                                                : Completeness::kPartial);
   }
   if (was_complete_ != before || !unsaved_.empty()) schedule_save(now);
   for (const auto& [hub, view] : views_) {

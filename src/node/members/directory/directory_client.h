@@ -23,7 +23,7 @@ namespace ginnel::node {
 
 class DirectoryClient final : Component, public ChannelDirectory, public DirectoryService {
  public:
-  DirectoryClient(const NodeContext& node, Pins& pins, Directory& directory, Registrar& hub,
+  DirectoryClient(const NodeContext& node, Pins& pins, Directory& directory, Registrar* hub,
                   PathManager& paths)
       : Component(node),
         opener_(node.services.opener),
@@ -63,7 +63,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   }
   void use_relays(Instant now) override { watches_.use_relays(now); }
   void add_metadata_owner(Instant now, const Id& id) override {
-    hub_.directory().add_metadata_owner(now, id);
+    if (hub_) hub_->directory().add_metadata_owner(now, id);
   }
   void set_member(Instant now, directory::Member member) override;
   void set_global(Instant now, GlobalRole role, bool is_set) override;
@@ -82,6 +82,8 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   void handle_session_up(Instant now, const Session& session);
   // Call before the sender is unregistered.
   void handle_goodbye(Instant now, const Session& session, ConstBytes body);
+  // Sends recent certificates to a hub that may have lost them. See EnrollmentServer.
+  void handle_resync_request(Session& hub, ConstBytes body);
   void handle_hubs_changed(Instant now);
   // After a system suspend, the hubs still appear online although changes were missed.
   void handle_resume(Instant now);
@@ -144,7 +146,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   Service<ChangeObserver> observer_;
   Pins& pins_;
   Directory& mutable_directory_;  // aliases directory_
-  Registrar& hub_;
+  Registrar* const hub_;          // null unless this node is a hub
   PathManager& paths_;
   HubViews views_;
   WatchManager watches_;

@@ -350,9 +350,9 @@ void DirectoryClient::refresh_subscriber(Instant now, const Id& id, ProfilePtr l
   const bool is_subscriber = subscribers_.last_profile(id) != nullptr;
   if (!is_subscriber) clock_conflicts_.erase(id);
   if (!config_.hub || is_subscriber || cache_.find(id)) unsaved_.insert(id);
-  if (!config_.hub) return;
+  if (!hub_) return;
   const Listing* own = views_.at(self_.id).find(id);
-  if (own && !own->is_online && !is_subscriber) hub_.directory().expire(now, id);
+  if (own && !own->is_online && !is_subscriber) hub_->directory().expire(now, id);
   // If only another hub has the subscriber's channels, this one reports its directory as kPartial.
   indirect_.erase(id);
   if ((directory_.find(id) || clock_conflicts_.contains(id)) &&

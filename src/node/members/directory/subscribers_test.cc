@@ -1,4 +1,7 @@
 // Subscriber discovery between complete nodes, in virtual time.
+#include "node/admin/administration.h"
+#include "node/members/directory/directory_client.h"
+#include "node/messaging/message_sender.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -51,7 +51,7 @@ void DirectoryClient::request_confirmation(Instant now, const Id& hub, std::uint
   if (hub == self_.id) {
     if (!view.watches.is_synced()) return;
     visibility.requested = version;
-    hub_.directory().handle_announce(now, hub, request);
+    hub_->directory().handle_announce(now, hub, request);
     return;
   }
   // The request must follow the profile, and a hub ignores it until it serves the node's watches.

@@ -105,7 +105,7 @@ class GossipCluster final : Component {
   Service<SessionControl> session_control_;
   Service<AdmissionPolicy> admission_;
   Service<ChangeObserver> observer_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   Service<SharedStateAcl> acl_;
   Service<DirectoryService> directory_service_;
   const LocalIdentity& identity_;

@@ -1,4 +1,7 @@
 // Attacks by a malicious member with a valid certificate.
+#include "node/admin/administration.h"
+#include "node/members/gossip/cluster.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/swim/metadata/limits.h"

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "base/testing/sweep.h"
+#include "node/members/gossip/cluster.h"
+#include "node/messaging/message_sender.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -1,6 +1,7 @@
 // The metadata store in a network with access rules, under which only writers and hubs can vouch
 // for an entry.
 #include "base/testing/sweep.h"
+#include "node/members/gossip/cluster.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/swim/metadata/write_error.h"

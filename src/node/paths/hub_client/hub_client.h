@@ -27,7 +27,6 @@ class HubClient : Component {
       : Component(node),
         opener_(node.services.opener),
         session_control_(node.services.session_control),
-        admission_(node.services.admission),
         registered_(node.services.registered),
         observer_(node.services.observer),
         directory_service_(node.services.directory),
@@ -196,8 +195,7 @@ class HubClient : Component {
 
   Service<SessionOpener> opener_;
   Service<SessionControl> session_control_;
-  Service<AdmissionPolicy> admission_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   Service<ChangeObserver> observer_;
   Service<DirectoryService> directory_service_;
   const LocalIdentity& own_;

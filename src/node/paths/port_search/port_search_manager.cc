@@ -173,7 +173,7 @@ void PortSearchManager::handle_address_check(Instant now, Session& requester, Co
   Session* peer = find(check->peer);
   if (!peer || !peer->is_ready() || !peer->udp_endpoint()) return;
   if (local_endpoints_.predict_public(*peer->udp_endpoint()).address != check->address) return;
-  packets_.send_immediately(now, *peer, wire::AddressChallenge{*requester.id, check->nonce});
+  frame_sender_->send_immediately(now, *peer, wire::AddressChallenge{*requester.id, check->nonce});
 }
 
 void PortSearchManager::handle_address_challenge(Instant now, ConstBytes body) {

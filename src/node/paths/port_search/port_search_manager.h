@@ -12,7 +12,6 @@
 #include "base/pop_front.h"
 #include "node/paths/path_manager.h"
 #include "node/paths/port_search/socket_command.h"
-#include "node/sessions/packet_builder.h"
 #include "proto/port_search/site_budget.h"
 
 namespace ginnel::node {
@@ -26,11 +25,11 @@ class PortSearchManager : Component {
   static constexpr Nanoseconds kBackoffMax = 30min;
 
   PortSearchManager(const NodeContext& context, const LocalEndpoints& local_endpoints,
-                    const PathManager& paths, PacketBuilder& packets, Rng& rng)
+                    const PathManager& paths, Rng& rng)
       : Component(context),
         local_endpoints_(local_endpoints),
         paths_(paths),
-        packets_(packets),
+        frame_sender_(context.services.frame_sender),
         rng_(rng) {}
 
   // Asks a hub for a search if the session needs one. Cheap.
@@ -92,7 +91,7 @@ class PortSearchManager : Component {
 
   const LocalEndpoints& local_endpoints_;
   const PathManager& paths_;
-  PacketBuilder& packets_;
+  Service<FrameSender> frame_sender_;
   Rng& rng_;
   std::unique_ptr<port_search::Search> search_;
   std::optional<Request> request_;       // until the granted search stops probing

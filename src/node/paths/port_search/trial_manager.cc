@@ -445,8 +445,8 @@ void TrialManager::close_socket() {
 void TrialManager::send(Instant now, Session& session, const wireguard::Route& route,
                         const path::TrialFrame& frame, std::uint8_t ttl) {
   std::array<std::byte, path::TrialFrame::kFillerBytes> bytes;
-  packets_.seal_and_send(now, session, route, {},
-                         Bytes(bytes).first(wire::write_frame(frame, bytes)), ttl);
+  frame_sender_->seal_and_send(now, session, route, {},
+                               Bytes(bytes).first(wire::write_frame(frame, bytes)), ttl);
 }
 
 }  // namespace ginnel::node

@@ -16,12 +16,12 @@ namespace ginnel::node {
 class TrialManager : Component {
  public:
   TrialManager(const NodeContext& context, PathManager& paths, PortSearchManager& sockets,
-               TransportManager& transports, PacketBuilder& packets, Rng& rng)
+               TransportManager& transports, Rng& rng)
       : Component(context),
         paths_(paths),
         sockets_(sockets),
         transports_(transports),
-        packets_(packets),
+        frame_sender_(context.services.frame_sender),
         rng_(rng) {}
 
   // Starts a trial if the session needs one. Cheap.
@@ -90,7 +90,7 @@ class TrialManager : Component {
   PathManager& paths_;
   PortSearchManager& sockets_;
   TransportManager& transports_;
-  PacketBuilder& packets_;
+  Service<FrameSender> frame_sender_;
   Rng& rng_;
   std::map<wireguard::PeerHandle, History> histories_;
   std::optional<Socket> socket_;  // kTrialSocket serves one session at a time

@@ -142,7 +142,7 @@ class TransportManager : Component {
   void log_mode(Instant now, const Session& hub, Link& link);
 
   Service<SessionControl> session_control_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   LocalEndpoints& local_endpoints_;
   PathManager& paths_;
   HubClient& hub_client_;

@@ -1,4 +1,9 @@
 // ACLs, tags, renames and DNS settings with complete nodes. See also tests/integration/test_acl.py.
+#include "node/routing/acl/acl_enforcer.h"
+#include "node/admin/administration.h"
+#include "node/members/gossip/cluster.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 #include "proto/wire/datagram.h"

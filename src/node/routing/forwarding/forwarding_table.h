@@ -71,7 +71,7 @@ class ForwardingTableBuilder : Component {
   dataplane::Destination destination_to(const Session& session) const;
 
   Service<AdmissionPolicy> admission_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   const PathManager& paths_;
   const LinkRepairManager& link_repair_;
   const WgClientManager& wg_clients_;

@@ -8,6 +8,9 @@
 #include "base/internet.h"
 #include "base/testing/sweep.h"
 #include "crypto/testing/allocations.h"
+#include "node/admin/administration.h"
+#include "node/hub/registrar.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/forgery.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
@@ -95,7 +98,7 @@ class ManyRouters : public NodeTest {
                      forgery::sign(router, header, records::Routes{router.chain, {{range}}})});
       const PeerRecord record =
           TrustStore(router.network).describe(certificate, SharedBytes(router.chain));
-      directory::Server& server = hub.hub().directory();
+      directory::Server& server = hub.hub()->directory();
       server.publish(wire_.now(), record.id, {record.chain, {}, 1000 + routers_, keys_of(record)});
       server.handle_profile(wire_.now(), record.id, encode(directory::Profile{.is_global = true}));
       last_router_ = std::move(router);

@@ -111,7 +111,7 @@ class RouteSelector : Component {
 
   Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
-  Service<RegisteredPeers> registered_;
+  Service<const RegisteredPeers> registered_;
   Service<DirectoryService> directory_service_;
   const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;

@@ -1,4 +1,5 @@
 #include "dataplane/testing/packets.h"
+#include "node/admin/administration.h"
 #include "node/testing/network.h"
 #include "proto/wire/signing.h"
 

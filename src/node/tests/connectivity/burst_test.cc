@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "dataplane/testing/packets.h"
+#include "node/messaging/message_sender.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

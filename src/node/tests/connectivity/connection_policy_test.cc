@@ -1,6 +1,9 @@
 // The allowlist, connection policies, and session key rotation under traffic.
 #include "base/problems.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
+#include "node/trust/certificate_manager.h"
 
 namespace ginnel::node {
 namespace {

@@ -5,6 +5,8 @@
 
 #include "base/drain.h"
 #include "node/core/identity/bootstrap.h"
+#include "node/core/persistent_state.h"
+#include "node/routing/wg_clients/wg_client_manager.h"
 
 namespace ginnel::node {
 namespace {

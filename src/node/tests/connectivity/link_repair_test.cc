@@ -4,6 +4,9 @@
 #include <numeric>
 
 #include "dataplane/testing/packets.h"
+#include "node/messaging/message_sender.h"
+#include "node/paths/link/link_repair_manager.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -7,7 +7,9 @@
 #include "base/internet.h"
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
+#include "node/admin/administration.h"
 #include "node/client_dns.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

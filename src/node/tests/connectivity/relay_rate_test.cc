@@ -2,6 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "dataplane/testing/packets.h"
+#include "node/messaging/message_sender.h"
+#include "node/paths/link/relay_shaper.h"
+#include "node/paths/tcp_fallback/transport_manager.h"
 #include "node/testing/network.h"
 #include "proto/tcp_fallback/frames.h"
 

@@ -1,4 +1,6 @@
 // Relay selection between two nodes with no direct path.
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -4,8 +4,12 @@
 
 #include "base/drain.h"
 #include "base/timers.h"
+#include "node/admin/administration.h"
 #include "node/core/identity/bootstrap.h"
+#include "node/messaging/message_sender.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
+#include "node/routing/wg_clients/client_endpoint_cache.h"
 #include "proto/wire/frame.h"
 
 namespace ginnel::node {

@@ -1,5 +1,6 @@
 // Error reporting for enrollments that fail despite a valid token.
 #include "base/problem_ids.h"
+#include "node/admin/administration.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

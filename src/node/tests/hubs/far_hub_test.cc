@@ -1,4 +1,6 @@
 // A hub that a node can reach only through another hub, and the peers behind it.
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

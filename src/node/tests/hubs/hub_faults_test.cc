@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "base/testing/sweep.h"
+#include "node/coordination/master/election_manager.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -1,5 +1,10 @@
 // Hubs that are added, removed or moved while their nodes are running.
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
+#include "node/paths/hub_client/peer_cache.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
+#include "node/trust/certificate_manager.h"
 #include "proto/records/codec.h"
 #include "proto/wire/signing.h"
 

@@ -1,6 +1,8 @@
 // Distributed locks under contention and hub failure.
 #include <gtest/gtest.h>
 
+#include "node/admin/administration.h"
+#include "node/coordination/master/lock_service.h"
 #include "node/testing/network.h"
 #include "proto/acl/testing/rules.h"
 

@@ -2,6 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "crypto/sign.h"
+#include "node/admin/administration.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 #include "proto/records/codec.h"
 #include "proto/wire/identity.h"

@@ -1,4 +1,7 @@
 // Every hub has an admin key here, and any hub may fail.
+#include "node/admin/administration.h"
+#include "node/paths/hub_client/hub_client.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -1,5 +1,7 @@
 // Certificate issuance and revocation with complete nodes. The fixture's hub holds an admin key
 // and enrolls hub-b.
+#include "node/admin/administration.h"
+#include "node/hub/registrar.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -85,7 +87,7 @@ TEST_F(MemberLifecycleTest, RevokesOfflineNodeByNameAfterRestart) {
   alice->host->down = false;
   run_for(20s);
   EXPECT_FALSE(sees_online(*hub_, "alice"));
-  EXPECT_EQ(hub_->node->hub().registered_count(), 0u);
+  EXPECT_EQ(hub_->node->hub()->registered_count(), 0u);
   EXPECT_EQ(hub_->node->admin().revoke(wire_.now(), "nobody").error().code, Errc::kUnknownPeer);
 }
 

@@ -1,5 +1,8 @@
 // Shared-secret networks, where knowing the secret is what makes a node a member.
 #include "base/problems.h"
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 #include "proto/wire/signing.h"
 

@@ -1,5 +1,9 @@
 // Members on one LAN can exchange messages whatever has happened to them and to the hub.
 #include "base/testing/sweep.h"
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
+#include "node/paths/hub_client/hub_client.h"
+#include "node/paths/hub_client/lan_discovery.h"
 #include "node/testing/network.h"
 #include "proto/records/codec.h"
 

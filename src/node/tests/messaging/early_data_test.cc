@@ -1,6 +1,7 @@
 // Connections to ports between complete nodes: early data, and the RTTs and bytes of a download.
 #include <gtest/gtest.h>
 
+#include "node/messaging/streams.h"
 #include "node/testing/network.h"
 #include "proto/wire/port_stream.h"
 

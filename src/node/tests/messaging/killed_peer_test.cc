@@ -1,4 +1,6 @@
 // ICMP "port unreachable" for a peer: genuine, forged, or for one path only.
+#include "node/messaging/message_sender.h"
+#include "node/messaging/streams.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -1,6 +1,7 @@
 // Requests and replies between complete nodes.
 #include <gtest/gtest.h>
 
+#include "node/messaging/message_sender.h"
 #include "node/node.h"
 #include "node/testing/network.h"
 

@@ -3,6 +3,8 @@
 
 #include <random>
 
+#include "node/messaging/message_sender.h"
+#include "node/messaging/streams.h"
 #include "node/node.h"
 #include "node/testing/network.h"
 

@@ -1,6 +1,8 @@
 // Messages addressed to "@master".
 #include <gtest/gtest.h>
 
+#include "node/coordination/master/election_manager.h"
+#include "node/messaging/message_sender.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "node/messaging/message_sender.h"
 #include "node/node.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

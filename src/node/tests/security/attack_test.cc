@@ -1,4 +1,7 @@
 // Attacks on complete nodes. An attacker must get no response and change no state.
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

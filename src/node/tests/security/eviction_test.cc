@@ -1,4 +1,6 @@
 // A rejected node must back off so that it puts no load on its hub.
+#include "node/admin/administration.h"
+#include "node/paths/hub_client/hub_client.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

@@ -11,6 +11,10 @@
 #include "base/testing/sweep.h"
 #include "crypto/testing/memo.h"
 #include "node/coordination/kv/simulated_backend.h"
+#include "node/coordination/master/lock_service.h"
+#include "node/hub/registrar.h"
+#include "node/members/gossip/cluster.h"
+#include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/administered_network.h"
 #include "proto/swim/metadata/wire.h"
 #include "proto/wire/channel_set.h"
@@ -423,7 +427,7 @@ TEST_F(FloodTest, ThrottledNodeKeepsItsLockAndLosesNoMessage) {
   Session& session = *sessions.find(identity_.id());
   const ByteVector filler =
       records::encode(Message(records::message::Stored{std::vector<records::Hash>(3000)}));
-  const auto changes = [&] { return hub_->node->hub().directory().changes(); };
+  const auto changes = [&] { return hub_->node->hub()->directory().changes(); };
   for (int sent = 0; sent < 90; run_for(20ms))
     sent += sessions.send_control(session, ControlType::kRecords, filler);
   const std::uint64_t changes_before = changes();

@@ -2,6 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "crypto/sign.h"
+#include "node/admin/administration.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 #include "proto/raft/message.h"
 #include "proto/wire/datagram.h"

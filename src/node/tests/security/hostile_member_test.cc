@@ -6,6 +6,8 @@
 #include <iostream>
 
 #include "base/testing/sweep.h"
+#include "node/messaging/message_sender.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/message_fuzzer.h"
 #include "node/testing/network.h"
 

@@ -5,6 +5,9 @@
 
 #include "base/problems.h"
 #include "node/core/identity/epoch.h"
+#include "node/messaging/message_sender.h"
+#include "node/messaging/pings.h"
+#include "node/reporting/status_view.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {
@@ -64,9 +67,9 @@ TEST_F(IncarnationTest, DeferredPacketMayCloseItsSession) {
   const Id id = alice_identity_.id();
   constexpr Nanoseconds kChallengeTimeout = 1s;  // see DuplicateDetector
   run_for(kChallengeTimeout / 2);
-  ASSERT_TRUE(hub_->node->hub().is_registered(id));
+  ASSERT_TRUE(hub_->node->hub()->is_registered(id));
   run_for(kChallengeTimeout);
-  EXPECT_FALSE(hub_->node->hub().is_registered(id));
+  EXPECT_FALSE(hub_->node->hub()->is_registered(id));
   EXPECT_FALSE(hub_->node->sessions().find(id));
 
   const auto restarted = start_alice(at_);

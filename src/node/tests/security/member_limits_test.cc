@@ -1,4 +1,6 @@
 // A valid member must not be able to saturate a hub's uplink or take another node's address.
+#include "node/admin/administration.h"
+#include "node/hub/registrar.h"
 #include "node/testing/network.h"
 #include "proto/path/wire.h"
 #include "proto/tcp_fallback/frames.h"
@@ -82,8 +84,8 @@ TEST_F(MemberLimits, CannotDiscreditConfirmedPublicEndpoint) {
   const Endpoint lie{Address::v4(192, 0, 2, 1), 7700};
   send_register(identity, *attacker, 1, lie);
   run_for(1s);
-  ASSERT_EQ(hub_->node->hub().registered().at(identity.id()).hub_endpoint, lie);
-  EXPECT_EQ(hub_->node->hub().reachability().confirmed, kHubEndpoint);
+  ASSERT_EQ(hub_->node->hub()->registered().at(identity.id()).hub_endpoint, lie);
+  EXPECT_EQ(hub_->node->hub()->reachability().confirmed, kHubEndpoint);
 }
 
 // A CHECK that shares a packet with other frames gets no reply, because the source may be spoofed.

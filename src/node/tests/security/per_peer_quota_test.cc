@@ -1,4 +1,5 @@
 // A silent or noisy peer must not exhaust resources that all peers share.
+#include "node/messaging/streams.h"
 #include "node/testing/network.h"
 
 namespace ginnel::node {

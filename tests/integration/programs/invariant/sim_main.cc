@@ -5,6 +5,7 @@
 #include <iostream>
 #include <sstream>
 
+#include "node/admin/administration.h"
 #include "node/core/identity/bootstrap.h"
 #include "sim/nodes/node_host.h"
 #include "sim/world/site_builder.h"

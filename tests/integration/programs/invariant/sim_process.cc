@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "api/node_impl.h"
+#include "node/members/gossip/cluster.h"
 #include "sim/nodes/node_host.h"
 
 namespace ginnel::invariant {

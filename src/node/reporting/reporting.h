@@ -1,0 +1,23 @@
+// The subsystem that answers status commands, from this node's state or by asking a hub.
+#pragma once
+#include "node/paths/paths.h"
+#include "node/reporting/link_map.h"
+#include "node/reporting/sighting_service.h"
+#include "node/reporting/status_view.h"
+
+namespace ginnel::node {
+
+struct Reporting {
+  // `hub` is null unless this node is a hub.
+  Reporting(NodeState& state, const Paths& paths, const Registrar* hub, const HealthReports& health)
+      : status(state.context(), state.trust, paths.local_endpoints, paths.manager, hub,
+               paths.hub_client, paths.transports),
+        link_map(state.context(), hub),
+        sightings(state.context(), state.trust.authority(), hub, health) {}
+
+  StatusView status;
+  LinkMap link_map;
+  SightingService sightings;
+};
+
+}  // namespace ginnel::node
