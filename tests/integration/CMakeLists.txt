@@ -83,6 +83,8 @@ endif()
 # These saturate the CPUs, so nothing else runs at the same time.
 set(options_hostile_flood PROPERTIES RUN_SERIAL TRUE)
 set(options_hostile_local_api PROPERTIES RUN_SERIAL TRUE)
+# This one is short, and has failed beside other load.
+set(options_socket_overflow PROPERTIES RUN_SERIAL TRUE)
 # A high COST starts a long test early, so that it does not end up running alone.
 # These are sensitive to load, so they run one at a time. Together they are the longest.
 set(quiet PROPERTIES RESOURCE_LOCK quiet COST 9000)
