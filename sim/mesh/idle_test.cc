@@ -74,7 +74,9 @@ class IdleNodes : public ::testing::Test, Workload {
   MachineId hub() { return network_.hubs()[0]; }
   node::Node& at(MachineId machine) { return *network_.node(machine); }
   swim::Agent& agent(MachineId machine) { return *at(machine).cluster().agent(); }
-  bool is_bob_registered() { return at(hub()).hub()->is_registered(network_.host(bob_).id()); }
+  bool is_bob_registered() {
+    return at(hub()).registrar()->is_registered(network_.host(bob_).id());
+  }
   static void metered(node::Config& config) { config.metered = true; }
 
   World world_{{.seed = 5, .trace_entries = 0, .hash_payloads = false}};

@@ -62,14 +62,14 @@ TEST(HubBehindNat, OnlyOutsidersConfirmOrRefutePublicEndpoint) {
   NatLab lab(home_hub(2));
   node::Node& hub = *lab.network.node(lab.network.hubs().front());
   const Address router = lab.nat_of(lab.add_beside_hub()).outside();
-  EXPECT_FALSE(hub.hub()->reachability().confirmed);
-  EXPECT_FALSE(hub.hub()->reachability().problem);
+  EXPECT_FALSE(hub.registrar()->reachability().confirmed);
+  EXPECT_FALSE(hub.registrar()->reachability().problem);
   lab.add(kSymmetric);
-  EXPECT_EQ(hub.hub()->reachability().confirmed, (Endpoint{router, 21'000}));
+  EXPECT_EQ(hub.registrar()->reachability().confirmed, (Endpoint{router, 21'000}));
   for (const Endpoint& wrong : {Endpoint{router, kHubPort}, {Address::v4(192, 0, 2, 1), 21'000}}) {
     hub.set_public_endpoints(lab.world.now(), {wrong}, {});
     lab.world.run_for(40s);
-    EXPECT_TRUE(hub.hub()->reachability().problem) << wrong.text();
+    EXPECT_TRUE(hub.registrar()->reachability().problem) << wrong.text();
   }
 }
 

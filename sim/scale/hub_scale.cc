@@ -84,11 +84,11 @@ class HubScale {
     return before - live_heap_bytes();
   }
   double changes() {
-    return static_cast<double>(network_.node(hub_)->hub()->directory().changes());
+    return static_cast<double>(network_.node(hub_)->registrar()->directory().changes());
   }
   std::size_t registered() {
     const node::Node* node = network_.node(hub_);
-    return node ? node->hub()->registered_count() : 0;
+    return node ? node->registrar()->registered_count() : 0;
   }
   bool wait_for_all(Nanoseconds limit) {
     const Instant end = world_.now() + limit;

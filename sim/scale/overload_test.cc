@@ -85,7 +85,7 @@ class Overload : public ::testing::Test {
   bool are_all_registered() {
     return std::ranges::all_of(network_.hubs(), [&](MachineId hub) {
       const node::Node* node = network_.node(hub);
-      return node && node->hub()->registered_count() == network_.nodes().size() - 1;
+      return node && node->registrar()->registered_count() == network_.nodes().size() - 1;
     });
   }
   // Runs until every node is registered with every hub, and then for longer than a lock's lease.
@@ -94,7 +94,8 @@ class Overload : public ::testing::Test {
     std::size_t registered = 0, expired = 0;
     const auto observe = [&] {
       if (master_term() != term_) without_role += 1ms;
-      const std::size_t before = std::exchange(registered, master().hub()->registered_count());
+      const std::size_t before =
+          std::exchange(registered, master().registrar()->registered_count());
       expired += before - std::min(before, registered);
     };
     const Instant start = world_.now();
@@ -151,7 +152,7 @@ TEST_F(Overload, PausedHubExpiresOnlyNodesThatRemainSilent) {
   world_.run_for(5s);
   world_.resume(hub);
   const auto is_registered = [&](MachineId node) {
-    return master().hub()->is_registered(network_.host(node).id());
+    return master().registrar()->is_registered(network_.host(node).id());
   };
   EXPECT_FALSE(network_.wait(3s, [&] { return !is_registered(holders_.front()); }));
   EXPECT_FALSE(is_registered(holders_.back()));

@@ -35,7 +35,7 @@ class HubWork final : Workload {
     network_.node(hub_)->access().set_local_rules(acl::Rules(1));
     for (std::size_t i = 0; i < peers; ++i) others_.push_back(add_peer());
     world_.run_for(25s);
-    EXPECT_EQ(network_.node(hub_)->hub()->registered_count(), peers);
+    EXPECT_EQ(network_.node(hub_)->registrar()->registered_count(), peers);
   }
 
   Work join() {

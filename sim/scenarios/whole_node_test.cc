@@ -320,7 +320,7 @@ TEST(FullNode, RoamedPeerReconnectsQuicklyAfterHubRestart) {
     net.set_outside(*net.attachment(wan).box, env.sites.next_public());
   };
   const auto is_registered = [&] {
-    return env.network.node(env.hub)->hub()->registered_count() == 1;
+    return env.network.node(env.hub)->registrar()->registered_count() == 1;
   };
   for (const bool before : {true, false}) {
     if (before) change_address();
@@ -343,7 +343,7 @@ TEST(FullNode, ExpiredPeerReregistersWithinOneSecond) {
   const MachineId alice = env.add("alice", NatKind::kPortrestricted);
   ASSERT_TRUE(env.converge());
   env.world.run_for(5s);
-  const auto count = [&] { return env.network.node(env.hub)->hub()->registered_count(); };
+  const auto count = [&] { return env.network.node(env.hub)->registrar()->registered_count(); };
   Topology& net = env.world.net();
   Attachment& access_link =
       net.attachment(net.wan_of(env.world.machine(alice).attachments().front()));
@@ -370,7 +370,7 @@ TEST(FullNode, RecoversFromHubCrashDuringRegistration) {
     env.world.run_for(7s);
     env.world.start(env.hub);
     const auto is_registered = [&] {
-      return env.network.node(env.hub)->hub()->registered_count() == 1;
+      return env.network.node(env.hub)->registrar()->registered_count() == 1;
     };
     EXPECT_TRUE(env.network.wait(4s, is_registered)) << crash_delay.count() << " ms";
   }

@@ -48,7 +48,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
                                        coordination_->election, *members_);
   admin_ = std::make_unique<Admin>(state, records, routing_->access.network(),
                                    coordination_->election, std::move(admin_rng));
-  reporting_ = std::make_unique<Reporting>(state, *paths_, hub(), members_->health);
+  reporting_ = std::make_unique<Reporting>(state, *paths_, registrar(), members_->health);
   sessions_ = std::make_unique<Sessions>(
       state, Subsystems{*messaging_, *trust_, *paths_, hub_.get(), *coordination_, *members_,
                         *routing_, *reporting_});
@@ -219,8 +219,7 @@ void Node::handle_timeout(Instant now) {
     sessions_->evictor.handle_trust_changed(now);
     nodes_changed(now);
   }
-  sessions_->meter.report_offenders();
-  state_->sessions.start_turn();
+  sessions_->finish_timeout(now);
 }
 
 std::optional<Instant> Node::next_timeout() const {

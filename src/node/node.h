@@ -47,8 +47,8 @@ class Node final : ChangeObserver {
   DirectoryClient& directory_client();
   const DirectoryClient& directory_client() const;
   // Null unless this node is a hub.
-  Registrar* hub();
-  const Registrar* hub() const;
+  Registrar* registrar();
+  const Registrar* registrar() const;
   ElectionManager& election_manager();
   const ElectionManager& election_manager() const;
   AclEnforcer& access();

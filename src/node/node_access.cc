@@ -34,9 +34,9 @@ DirectoryClient& Node::directory_client() { return members_->directory; }
 
 const DirectoryClient& Node::directory_client() const { return members_->directory; }
 
-Registrar* Node::hub() { return registrar_of(hub_.get()); }
+Registrar* Node::registrar() { return registrar_of(hub_.get()); }
 
-const Registrar* Node::hub() const { return registrar_of(hub_.get()); }
+const Registrar* Node::registrar() const { return registrar_of(hub_.get()); }
 
 ElectionManager& Node::election_manager() { return coordination_->election; }
 

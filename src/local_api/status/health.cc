@@ -27,7 +27,7 @@ void report_health(runtime::Engine& engine, const DaemonInfo& info) {
 std::vector<Id> peers_reporting(const node::Node& node, const ProblemCode& code) {
   std::vector<Id> out = node.health().reporters_of(code);
   std::erase_if(out, [&](const Id& id) {
-    return id.is_hub() || !node.hub() || !node.hub()->is_registered(id);
+    return id.is_hub() || !node.registrar() || !node.registrar()->is_registered(id);
   });
   return out;
 }

@@ -266,7 +266,8 @@ doc::Status status_response(const node::Node& node, const DaemonInfo& info,
     out.self.relay = doc::PeerRelay{.clients = server.slots_in_use()};
     if (server.rate() != relay::kUnlimited) out.self.relay->rate = server.rate() * 8;
   }
-  const auto [confirmed, problem] = node.hub() ? node.hub()->reachability() : node::Reachability{};
+  const auto [confirmed, problem] =
+      node.registrar() ? node.registrar()->reachability() : node::Reachability{};
   if (confirmed) out.self.reached_at = confirmed->text();
   if (problem)
     out.health.push_back(

@@ -237,8 +237,8 @@ TEST_F(AdministrationTest, DeferredVerificationNeverTrustsForgedListings) {
     const PeerRecord record =
         TrustStore(node.network)
             .describe(*records::parse_certificate(node.chain), SharedBytes(node.chain));
-    at("hub-b").hub()->directory().publish(now(), record.id,
-                                           {record.chain, {}, 1000u + listed, keys_of(record)});
+    at("hub-b").registrar()->directory().publish(
+        now(), record.id, {record.chain, {}, 1000u + listed, keys_of(record)});
     return node.id();
   };
   for (int i = 0; i < 40; ++i) list(token, "filler-" + std::to_string(i));

@@ -254,7 +254,7 @@ TEST_F(OwnersTest, RandomChangesMatchAModel) {
     outcomes.insert(has_access);
     EXPECT_EQ(reaches(name, "admin"), has_access) << name;
     for (const char* hub : kHubNames)
-      EXPECT_EQ(at(hub).hub()->is_registered(id_of(name)), has_access) << name << " " << hub;
+      EXPECT_EQ(at(hub).registrar()->is_registered(id_of(name)), has_access) << name << " " << hub;
   }
   EXPECT_EQ(outcomes.size(), 2u);
 

@@ -212,7 +212,7 @@ TEST_F(PolicyTest, ForgottenEphemeralNodeGainsNothingFromAReservedName) {
   EXPECT_FALSE(reaches("early", "admin"));
   wait(120s);
   EXPECT_FALSE(reaches("early", "admin"));
-  EXPECT_TRUE(at("hub").hub()->is_registered(id_of("early")));
+  EXPECT_TRUE(at("hub").registrar()->is_registered(id_of("early")));
 }
 
 TEST_F(PolicyTest, EphemeralHolderKeepsAReservedNameWhileItRuns) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "node/hub/registrar.h"
 #include "proto/wire/identity.h"
 
 namespace ginnel::node {
@@ -177,7 +178,7 @@ void AdmissionControl::handle_timeout(Instant now) {
   if (!pins_due_ || *pins_due_ > now) return;
   pins_due_.reset();
   out_.store(trust_.pins().take_unsaved());
-  if (hub_) hub_->store_sightings();
+  if (registrar_) registrar_->store_sightings();
 }
 
 std::optional<Instant> AdmissionControl::next_timeout() const {

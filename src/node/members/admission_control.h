@@ -3,17 +3,17 @@
 // revocation and certificate expiry.
 #pragma once
 #include "node/core/component.h"
-#include "node/hub/registrar.h"
 #include "node/paths/hub_client/hub_client.h"
 
 namespace ginnel::node {
 
 class LeaseIssuer;
+class Registrar;
 
 class AdmissionControl final : Component, public AdmissionPolicy {
  public:
   AdmissionControl(const NodeContext& context, TrustStore& trust, Directory& nodes,
-                   RecordService& records, LeaseIssuer* leases, Registrar* hub,
+                   RecordService& records, LeaseIssuer* leases, Registrar* registrar,
                    const HubClient& hub_client)
       : Component(context),
         names_(context.services.names),
@@ -22,7 +22,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
         nodes_(nodes),
         records_(records),
         leases_(leases),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client) {}
 
   // `sender` is the session that delivered the chain, if its peer has proved possession of the
@@ -72,8 +72,8 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   TrustStore& trust_;
   Directory& nodes_;
   RecordService& records_;
-  LeaseIssuer* const leases_;  // null unless this node is a hub
-  Registrar* const hub_;       // null unless this node is a hub
+  LeaseIssuer* const leases_;   // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
   const HubClient& hub_client_;
   Instant eager_bucket_;
   bool has_seen_forgery_ = false;

@@ -1,6 +1,7 @@
 #include "node/members/node_reaper.h"
 
 #include "node/hub/lease_issuer.h"
+#include "node/hub/registrar.h"
 
 namespace ginnel::node {
 namespace {
@@ -13,7 +14,8 @@ constexpr Nanoseconds kBacklogSweepInterval = 100ms;
 
 bool NodeReaper::is_listed(const Id& id) const {
   const Peer* peer = directory_.find(id);
-  return id == self_.id || (hub_ && hub_->is_registered(id)) || (peer && peer->is_online());
+  return id == self_.id || (registrar_ && registrar_->is_registered(id)) ||
+         (peer && peer->is_online());
 }
 
 bool NodeReaper::is_present(Instant now, const Id& id) const {
@@ -25,7 +27,7 @@ bool NodeReaper::is_present(Instant now, const Id& id) const {
 }
 
 bool NodeReaper::has_stopped(const Id& id) const {
-  const Sighting* seen = hub_ ? hub_->find_sighting(id) : nullptr;
+  const Sighting* seen = registrar_ ? registrar_->find_sighting(id) : nullptr;
   return seen && seen->has_stopped;
 }
 
@@ -98,14 +100,14 @@ void NodeReaper::release_ephemeral(Instant now, const Id& id, const std::string&
 // replica, and keeps its name.
 std::optional<Id> NodeReaper::find_heir(const Id& crashed) const {
   const Pins::Entry* holder = pins_.find(crashed);
-  if (!hub_ || !holder || has_stopped(crashed)) return std::nullopt;
-  const Sighting* seen = hub_->find_sighting(crashed);
+  if (!registrar_ || !holder || has_stopped(crashed)) return std::nullopt;
+  const Sighting* seen = registrar_->find_sighting(crashed);
   std::uint64_t latest = seen ? seen->last_seen : 0;
   std::optional<Id> out;
   for (const Id& id : pins_.ephemeral()) {
     const Pins::Entry& pin = *pins_.find(id);
-    if (pin.provenance.issuer != self_.id || pin.enrolled_at < latest || !hub_->is_registered(id) ||
-        pin.name != records::with_suffix(holder->name, id))
+    if (pin.provenance.issuer != self_.id || pin.enrolled_at < latest ||
+        !registrar_->is_registered(id) || pin.name != records::with_suffix(holder->name, id))
       continue;
     latest = pin.enrolled_at;
     out = id;
@@ -151,7 +153,7 @@ void NodeReaper::forget(Instant now, const Id& id) {
       peer && directory_.key_owner(peer->record.session_key).value_or(id) == id)
     handshakes_.forget(now, peer->record.session_key);
   sessions_.forget(id);
-  if (hub_) hub_->directory().remove(now, id, directory::Removal::Reason::kSilent);
+  if (registrar_) registrar_->directory().remove(now, id, directory::Removal::Reason::kSilent);
   nodes_.remove(id);
   tracked_.erase(id);
   emit(PeerChanged{id});

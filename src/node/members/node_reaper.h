@@ -7,13 +7,13 @@
 #include <set>
 
 #include "node/core/identity/handshake_history.h"
-#include "node/hub/registrar.h"
 #include "node/members/gossip/cluster.h"
 #include "node/paths/hub_client/hub_client.h"
 
 namespace ginnel::node {
 
 class LeaseIssuer;
+class Registrar;
 
 /// How long an ephemeral node can be offline before it is forgotten.
 inline constexpr Nanoseconds kEphemeralTimeout = 60s;
@@ -21,7 +21,7 @@ inline constexpr Nanoseconds kEphemeralTimeout = 60s;
 class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
-             Registrar* hub, LeaseIssuer* leases, const HubClient& hub_client,
+             Registrar* registrar, LeaseIssuer* leases, const HubClient& hub_client,
              GossipCluster& cluster)
       : Component(context),
         session_control_(context.services.session_control),
@@ -29,7 +29,7 @@ class NodeReaper final : Component, public PinReclaimer {
         pins_(pins),
         nodes_(nodes),
         handshakes_(handshakes),
-        hub_(hub),
+        registrar_(registrar),
         leases_(leases),
         hub_client_(hub_client),
         cluster_(cluster) {}
@@ -64,8 +64,8 @@ class NodeReaper final : Component, public PinReclaimer {
   Pins& pins_;
   Directory& nodes_;
   HandshakeHistory& handshakes_;
-  Registrar* const hub_;       // null unless this node is a hub
-  LeaseIssuer* const leases_;  // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
+  LeaseIssuer* const leases_;   // null unless this node is a hub
   const HubClient& hub_client_;
   GossipCluster& cluster_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently

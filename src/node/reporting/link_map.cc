@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/problem_ids.h"
+#include "node/hub/registrar.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -10,7 +11,7 @@ namespace ginnel::node {
 using wire::ControlType;
 
 Result<Id, Error> LinkMap::request() {
-  if (hub_) {
+  if (registrar_) {
     emit(LinksReceived{collect_links()});
     return self_.id;
   }
@@ -27,7 +28,7 @@ Result<Id, Error> LinkMap::request() {
 void LinkMap::handle_request(Instant now, Session& session) {
   const ByteVector body = wire::to_bytes(collect_links());
   work_.charge(now, *session.id, WorkClass::kBulk,
-               work_cost::entries(hub_->registered_count()) + work_cost::parsed(body.size()));
+               work_cost::entries(registrar_->registered_count()) + work_cost::parsed(body.size()));
   sessions_.send_control(session, ControlType::kLinks, body);
 }
 
@@ -40,7 +41,7 @@ void LinkMap::handle_response(const Session& session, ConstBytes body) {
 
 // If both ends report a link, uses the report from the smaller Id.
 wire::Links LinkMap::collect_links() const {
-  const auto& entries = hub_->registered();
+  const auto& entries = registrar_->registered();
   const auto is_reported_by = [&](const Id& node, const Id& other) {
     const auto entry = entries.find(node);
     return entry != entries.end() &&

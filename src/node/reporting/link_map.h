@@ -2,14 +2,16 @@
 // hub.
 #pragma once
 #include "node/core/component.h"
-#include "node/hub/registrar.h"
 #include "proto/wire/link_map.h"
 
 namespace ginnel::node {
 
+class Registrar;
+
 class LinkMap : Component {
  public:
-  LinkMap(const NodeContext& node, const Registrar* hub) : Component(node), hub_(hub) {}
+  LinkMap(const NodeContext& node, const Registrar* registrar)
+      : Component(node), registrar_(registrar) {}
 
   // Returns the responding hub, possibly this node. LinksReceived follows. Fails with
   // kHubUnreachable.
@@ -21,7 +23,7 @@ class LinkMap : Component {
  private:
   wire::Links collect_links() const;
 
-  const Registrar* const hub_;  // null unless this node is a hub
+  const Registrar* const registrar_;  // null unless this node is a hub
   std::optional<Id> pending_hub_;
 };
 

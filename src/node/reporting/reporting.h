@@ -8,12 +8,13 @@
 namespace ginnel::node {
 
 struct Reporting {
-  // `hub` is null unless this node is a hub.
-  Reporting(NodeState& state, const Paths& paths, const Registrar* hub, const HealthReports& health)
-      : status(state.context(), state.trust, paths.local_endpoints, paths.manager, hub,
+  // `registrar` is null unless this node is a hub.
+  Reporting(NodeState& state, const Paths& paths, const Registrar* registrar,
+            const HealthReports& health)
+      : status(state.context(), state.trust, paths.local_endpoints, paths.manager, registrar,
                paths.hub_client, paths.transports),
-        link_map(state.context(), hub),
-        sightings(state.context(), state.trust.authority(), hub, health) {}
+        link_map(state.context(), registrar),
+        sightings(state.context(), state.trust.authority(), registrar, health) {}
 
   StatusView status;
   LinkMap link_map;

@@ -1,5 +1,6 @@
 #include "node/reporting/sighting_service.h"
 
+#include "node/hub/registrar.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {
@@ -59,9 +60,9 @@ std::optional<wire::NodeSighting> SightingService::find(Instant now, const Id& i
 }
 
 wire::NodeSighting SightingService::own_sighting(Instant now, const Id& id) const {
-  wire::NodeSighting out{.id = id,
-                         .is_online = id == self_.id || (hub_ && hub_->is_registered(id))};
-  if (const Sighting* seen = hub_ ? hub_->find_sighting(id) : nullptr) {
+  wire::NodeSighting out{
+      .id = id, .is_online = id == self_.id || (registrar_ && registrar_->is_registered(id))};
+  if (const Sighting* seen = registrar_ ? registrar_->find_sighting(id) : nullptr) {
     out.has_stopped = seen->has_stopped;
     out.last_seen = seen->last_seen;
     out.software_version = seen->software_version;
@@ -91,7 +92,7 @@ void SightingService::handle_request(Instant now, Session& session, ConstBytes b
     return true;
   };
   if (!request->from) add(self_.id);
-  const auto& all = hub_->sightings();
+  const auto& all = registrar_->sightings();
   auto next = request->from ? all.lower_bound(*request->from) : all.begin();
   while (next != all.end() && add(next->first)) ++next;
   if (next != all.end()) out.next = next->first;

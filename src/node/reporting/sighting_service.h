@@ -1,16 +1,17 @@
 // What the hubs know about every node: presence, version and health. An admin's node fetches it on
 // request, which costs about 35 bytes per node and hub, and needs no watches.
 #pragma once
-#include "node/hub/registrar.h"
 #include "node/members/health_reports.h"
 
 namespace ginnel::node {
 
+class Registrar;
+
 class SightingService : Component {
  public:
   SightingService(const NodeContext& node, const records::Authority& authority,
-                  const Registrar* hub, const HealthReports& health)
-      : Component(node), authority_(authority), hub_(hub), health_(health) {}
+                  const Registrar* registrar, const HealthReports& health)
+      : Component(node), authority_(authority), registrar_(registrar), health_(health) {}
 
   // --- Application API
 
@@ -38,7 +39,7 @@ class SightingService : Component {
   bool is_recent(Instant now) const;
 
   const records::Authority& authority_;
-  const Registrar* const hub_;  // null unless this node is a hub
+  const Registrar* const registrar_;  // null unless this node is a hub
   const HealthReports& health_;
   std::map<Id, Transfer> transfers_;  // by hub
   std::map<Id, wire::NodeSighting> received_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "node/hub/registrar.h"
 #include "node/paths/link/link_repair_manager.h"
 #include "node/routing/wg_clients/wg_client_manager.h"
 
@@ -40,7 +41,8 @@ PathInfo StatusView::path_of(Instant now, const Session& session) const {
 
 // Peers measure their hub link more often than the hub does, so use their reports.
 void StatusView::fill_from_link_report(const Session& session, PathInfo& out) const {
-  const RegisteredNode* entry = hub_ && session.id ? hub_->find_registered(*session.id) : nullptr;
+  const RegisteredNode* entry =
+      registrar_ && session.id ? registrar_->find_registered(*session.id) : nullptr;
   if (!entry) return;
   const auto link = std::ranges::find(entry->links, self_.id, &wire::LinkReport::peer);
   if (link == entry->links.end() || link->rtt_us == 0) return;
@@ -131,7 +133,7 @@ PeerState StatusView::state_of(Instant now, const Peer& peer, const Session* ses
   const bool rejected = session && session->rejection();  // rejections are not activity
   const bool is_active = last_received && now - *last_received < kActivityWindow && !rejected;
   const bool is_online_hub = session && session->is_to_online_hub();
-  const bool is_registered = hub_ && hub_->is_registered(peer.record.id);
+  const bool is_registered = registrar_ && registrar_->is_registered(peer.record.id);
   if (is_active || is_online_hub || peer.is_online() || is_registered) return PeerState::kOnline;
   // Without a hub there is no liveness information, so assume that an idle direct peer is online. A
   // dead direct path is dropped on the next send; a relay is lost with its hub.

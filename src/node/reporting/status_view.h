@@ -3,25 +3,27 @@
 #pragma once
 #include "node/core/component.h"
 #include "node/core/snapshot.h"
-#include "node/hub/registrar.h"
 #include "node/paths/hub_client/hub_client.h"
 #include "node/paths/tcp_fallback/transport_manager.h"
 #include "node/reporting/counters.h"
 
 namespace ginnel::node {
 
+class Registrar;
+
 class StatusView : Component {
  public:
   StatusView(const NodeContext& context, const TrustStore& trust,
-             const LocalEndpoints& local_endpoints, const PathManager& paths, const Registrar* hub,
-             const HubClient& hub_client, const TransportManager& transports)
+             const LocalEndpoints& local_endpoints, const PathManager& paths,
+             const Registrar* registrar, const HubClient& hub_client,
+             const TransportManager& transports)
       : Component(context),
         names_(context.services.names),
         admission_(context.services.admission),
         trust_(trust),
         local_endpoints_(local_endpoints),
         paths_(paths),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client),
         transports_(transports) {}
 
@@ -62,7 +64,7 @@ class StatusView : Component {
   const TrustStore& trust_;
   const LocalEndpoints& local_endpoints_;
   const PathManager& paths_;
-  const Registrar* const hub_;  // null unless this node is a hub
+  const Registrar* const registrar_;  // null unless this node is a hub
   const HubClient& hub_client_;
   NodeCounters counters_;
   const TransportManager& transports_;

@@ -21,7 +21,8 @@ struct SenderRole {
 
 // Required sender role.
 enum class From : std::uint8_t { kAnyone, kMember, kRegistered, kHub, kOurHub };
-// Required receiver role.
+// Required receiver role. Only hubs have a Registrar, so a handler that uses it without a check for
+// null needs kHub.
 enum class To : std::uint8_t { kAnyNode, kHub };
 
 template <class Type>

@@ -60,7 +60,7 @@ Dispatcher::Dispatcher(const NodeContext& context, const Subsystems& node,
     : Component(context),
       observer_(context.services.observer),
       node_(node),
-      hub_(registrar_of(node.hub)),
+      registrar_(registrar_of(node.hub)),
       authority_(authority),
       session_manager_(session_manager),
       packets_(packets),
@@ -208,11 +208,15 @@ void Dispatcher::handle_deferred(Instant now, Backlog::Item& item) {
   handle_plaintext(now, *session, item.from, item.bytes);
 }
 
+bool Dispatcher::has_backlog() const {
+  return !backlog_.empty() || (registrar_ && registrar_->can_dial_next_peer());
+}
+
 void Dispatcher::run_backlog(Instant now) {
   backlog_.start_turn();
   while (auto item = backlog_.pop()) handle_deferred(now, *item);
-  while (!backlog_.is_turn_spent() && hub_ && hub_->can_dial_next_peer()) {
-    hub_->dial_next_peer(now);
+  while (!backlog_.is_turn_spent() && registrar_ && registrar_->can_dial_next_peer()) {
+    registrar_->dial_next_peer(now);
     backlog_.charge(Backlog::kHandshakeCost);
   }
 }
@@ -306,7 +310,8 @@ void Dispatcher::handle_stun(Instant now, PathId path, const Endpoint& from, Con
                              const Address& local) {
   if (is_relay_path(path)) return;
   if (Reader(bytes).u16be() != stun::kBindingResponse) {
-    if (hub_) hub_->handle_stun(now, path, from, bytes, node_.paths.sources.for_reply(local));
+    if (registrar_)
+      registrar_->handle_stun(now, path, from, bytes, node_.paths.sources.for_reply(local));
     return;
   }
   node_.paths.handle_stun_response(now, path, from, bytes);
@@ -319,7 +324,7 @@ void Dispatcher::record_activity(Instant now, Session& session, const wireguard:
   if (was_silent) device_.expedite_handshake(now, session.handle);
   session.last_received = now;
   sessions_.wake(session);
-  if (hub_ && session.id) hub_->record_activity(now, *session.id);
+  if (registrar_ && session.id) registrar_->record_activity(now, *session.id);
   if (const auto lead = PathManager::lead_over_route(session, from))
     LinkRepairManager::expect_reordering(now + *lead, session);
   node_.paths.manager.handle_received(now, session, from);
@@ -436,7 +441,7 @@ void Dispatcher::handle_outcomes(Instant now, Session& session) {
 SenderRole Dispatcher::sender_of(const Session& session) const {
   if (!session.is_ready() || !session.id) return {};
   return {.is_member = true,
-          .is_registered = hub_ && hub_->is_registered(*session.id),
+          .is_registered = registrar_ && registrar_->is_registered(*session.id),
           .is_hub = session.id->is_hub(),
           .is_our_hub = session.is_to_hub() && session.id->is_hub()};
 }
@@ -509,8 +514,8 @@ void Dispatcher::handle_frame(Instant now, Session& session, const wireguard::Ro
     case FrameType::kAck:
     case FrameType::kRepaired: return handle_link_frame(now, session, frame);
     case FrameType::kRegister:
-      hub_->handle_register(now, session, from, body);
-      if (const RegisteredNode* node = hub_->find_registered(*session.id))
+      registrar_->handle_register(now, session, from, body);
+      if (const RegisteredNode* node = registrar_->find_registered(*session.id))
         node_.paths.manager.handle_link_reports(session, node->links);
       return;
     case FrameType::kRegistered:
@@ -520,7 +525,7 @@ void Dispatcher::handle_frame(Instant now, Session& session, const wireguard::Ro
       return;
     case FrameType::kHeartbeat:
       sessions_.expedite(session, Urgency::kFrames);
-      return hub_->handle_heartbeat(now, session, from, body);
+      return registrar_->handle_heartbeat(now, session, from, body);
     case FrameType::kHeartbeatAck:
       if (const auto ack = out_.parsed(wire::parse<wire::HeartbeatAck>(body))) {
         node_.paths.hub_client.handle_heartbeat_ack(now, session, *ack);
@@ -657,11 +662,11 @@ void Dispatcher::handle_control(Instant now, Session& session, wire::ControlType
     case ControlType::kDirectory:
       return node_.members.directory.handle_update(now, *session.id, body);
     case ControlType::kWatch:
-      return void(out_.parsed(hub_->directory().handle_watch(*session.id, body)));
+      return void(out_.parsed(registrar_->directory().handle_watch(*session.id, body)));
     case ControlType::kProfile:
-      return void(out_.parsed(hub_->directory().handle_profile(now, *session.id, body)));
+      return void(out_.parsed(registrar_->directory().handle_profile(now, *session.id, body)));
     case ControlType::kAnnounce:
-      return void(out_.parsed(hub_->directory().handle_announce(now, *session.id, body)));
+      return void(out_.parsed(registrar_->directory().handle_announce(now, *session.id, body)));
     case ControlType::kDenied: return node_.routing.access.handle_denied(now, session, body);
     case ControlType::kHealth: return node_.members.health.handle_report(session, body);
     case ControlType::kLinksRequest: return node_.reporting.link_map.handle_request(now, session);

@@ -36,7 +36,7 @@ class Dispatcher : Component {
   // --- Expensive work, which is limited per turn. See Backlog.
   void start_turn() { backlog_.start_turn(); }
   void run_backlog(Instant now);
-  bool has_backlog() const { return !backlog_.empty() || (hub_ && hub_->can_dial_next_peer()); }
+  bool has_backlog() const;
   void discard_replication(const Session& session) { backlog_.discard_replication(session.handle); }
 
   // Ignores all further handshakes.
@@ -52,7 +52,7 @@ class Dispatcher : Component {
     bool has_numbered = false;  // contains a packet that the transport will acknowledge
   };
 
-  bool is_hub() const { return hub_ != nullptr; }
+  bool is_hub() const { return registrar_ != nullptr; }
   void demultiplex(Instant now, PathId path, const Endpoint& from, Bytes bytes,
                    const Address& local);
   void handle_relayed(Instant now, std::size_t relays, Bytes bytes);
@@ -93,8 +93,8 @@ class Dispatcher : Component {
 
   Service<ChangeObserver> observer_;
   const Subsystems node_;
-  // Null unless this node is a hub. Other nodes do not authorize the messages that are for hubs.
-  Registrar* const hub_;
+  // Null unless this node is a hub. Other nodes drop the messages that need it, as unauthorized.
+  Registrar* const registrar_;
   const records::Authority& authority_;
   SessionManager& session_manager_;
   PacketBuilder& packets_;

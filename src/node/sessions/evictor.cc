@@ -1,5 +1,7 @@
 #include "node/sessions/evictor.h"
 
+#include "node/hub/registrar.h"
+
 namespace ginnel::node {
 
 using wire::RejectCode;
@@ -100,7 +102,8 @@ void Evictor::evict_disallowed(Instant now) {
 // heartbeats.
 void Evictor::send_final_rejection(Instant now, Session& session, RejectCode code,
                                    std::string_view text) {
-  if (!hub_ || !hub_->is_registered(*session.id) || !admission_.may_send_rejection(*session.id))
+  if (!registrar_ || !registrar_->is_registered(*session.id) ||
+      !admission_.may_send_rejection(*session.id))
     return;
   packets_.send_immediately(now, session, wire::Rejected{wire::FrameType::kHello, code, text});
 }

@@ -9,14 +9,14 @@ namespace ginnel::node {
 class Evictor : Component {
  public:
   Evictor(const NodeContext& context, TrustStore& trust, Directory& nodes,
-          AdmissionControl& admission, SessionControl& session_control, Registrar* hub,
+          AdmissionControl& admission, SessionControl& session_control, Registrar* registrar,
           HubClient& hub_client, Messaging& messaging, PacketBuilder& packets)
       : Component(context),
         trust_(trust),
         nodes_(nodes),
         admission_(admission),
         session_control_(session_control),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client),
         messaging_(messaging),
         packets_(packets) {}
@@ -40,7 +40,7 @@ class Evictor : Component {
   Directory& nodes_;
   AdmissionControl& admission_;
   SessionControl& session_control_;
-  Registrar* const hub_;  // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
   HubClient& hub_client_;
   Messaging& messaging_;
   PacketBuilder& packets_;

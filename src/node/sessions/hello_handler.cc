@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/problem_ids.h"
+#include "node/hub/registrar.h"
 
 namespace ginnel::node {
 
@@ -115,7 +116,7 @@ void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello
   sessions_.bind(session, record.id);
   session_manager_.record_handshake(now, session);
   admission_.track_expiry(record.not_after);
-  if (hub_) hub_->record_version(now, record.id, hello.software_version);
+  if (registrar_) registrar_->record_version(now, record.id, hello.software_version);
   delegate_.handle_peer_accepted(now, session,
                                  {.epoch = hello.epoch,
                                   .was_ready = was_ready,
@@ -227,8 +228,8 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
 void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body) {
   const auto goodbye = out_.parsed(wire::parse<wire::Goodbye>(body));
   if (!goodbye || !session.id) return;
-  if (hub_) {
-    hub_->handle_goodbye(now, *session.id);
+  if (registrar_) {
+    registrar_->handle_goodbye(now, *session.id);
   } else {
     session_manager_.unregister(now, *session.id);
   }

@@ -31,7 +31,7 @@ class HelloHandler : Component {
 
   HelloHandler(const NodeContext& context, Delegate& delegate, const LocalIdentity& identity,
                Directory& nodes, AdmissionControl& admission, SessionManager& session_manager,
-               DuplicateDetector& duplicates, Registrar* hub, HubClient& hub_client,
+               DuplicateDetector& duplicates, Registrar* registrar, HubClient& hub_client,
                Messaging& messaging, ElectionManager& election_manager,
                CertificateManager& certificate, Deregistration& deregistration,
                RecordService& records)
@@ -42,7 +42,7 @@ class HelloHandler : Component {
         admission_(admission),
         session_manager_(session_manager),
         duplicates_(duplicates),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client),
         messaging_(messaging),
         election_manager_(election_manager),
@@ -70,7 +70,7 @@ class HelloHandler : Component {
   AdmissionControl& admission_;
   SessionManager& session_manager_;
   DuplicateDetector& duplicates_;
-  Registrar* const hub_;  // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
   HubClient& hub_client_;
   Messaging& messaging_;
   ElectionManager& election_manager_;

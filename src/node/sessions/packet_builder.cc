@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "node/core/ping_ids.h"
+#include "node/hub/registrar.h"
 #include "proto/wire/frame_traits.h"
 
 namespace ginnel::node {
@@ -174,7 +175,7 @@ std::optional<Transmit> PacketBuilder::start_burst(Instant now, const SendTurn& 
   // The transport would probe a lost hub until the keys expire, which only an active node should.
   const bool is_to_lost_hub = session.is_to_hub() && !session.has_key_pair;
   if (!is_to_lost_hub || !idle_.is_idle()) records_.pump(now, session);
-  if (hub_) hub_->pump_directory(now, session);
+  if (registrar_) registrar_->pump_directory(now, session);
   if (auto probe = poll_probe(now, session, slot)) {
     wake(session);  // whatever woke it may still be waiting, and keeps its priority
     return probe;

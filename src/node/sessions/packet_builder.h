@@ -25,7 +25,7 @@ class PacketBuilder final : Component, public FrameSender {
   PacketBuilder(const NodeContext& context, Rng& rng, SessionManager& session_manager,
                 PathManager& paths, TransportManager& transports, RelayShaper& relay_shaper,
                 LinkRepairManager& link_repair, Messaging& messaging, GossipCluster& cluster,
-                RecordService& records, Registrar* hub, HubClient& hub_client,
+                RecordService& records, Registrar* registrar, HubClient& hub_client,
                 const Connector& connector, const StatusView& status)
       : Component(context),
         rng_(rng),
@@ -37,7 +37,7 @@ class PacketBuilder final : Component, public FrameSender {
         messaging_(messaging),
         cluster_(cluster),
         records_(records),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client),
         connector_(connector),
         status_(status) {}
@@ -114,7 +114,7 @@ class PacketBuilder final : Component, public FrameSender {
   Messaging& messaging_;
   GossipCluster& cluster_;
   RecordService& records_;
-  Registrar* const hub_;  // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
   HubClient& hub_client_;
   const Connector& connector_;
   const StatusView& status_;

@@ -62,7 +62,12 @@ void Sessions::handle_timeout(Instant now) {
   handle_session_timeouts(now);
   if (config_.forwarding_threads) sweep_traffic(now);
   crashes.handle_timeout(now);
+}
+
+void Sessions::finish_timeout(Instant now) {
   store_handshake_history(now);
+  meter.report_offenders();
+  sessions_.start_turn();
 }
 
 std::optional<Instant> Sessions::next_timeout() const {

@@ -1,5 +1,7 @@
 #include "node/sessions/session_manager.h"
 
+#include "node/hub/registrar.h"
+
 namespace ginnel::node {
 
 Session* SessionManager::ensure_session(Instant now, const Id& id) {
@@ -110,7 +112,8 @@ std::optional<wireguard::Route> SessionManager::initial_route(const Peer& peer) 
   const std::vector<path::Relay> relays = paths_.relays_to(peer.record.id);
   if (!relays.empty()) return wireguard::Route{relays.front().path, relays.front().endpoint};
   // A hub reaches its registered peers directly.
-  if (const RegisteredNode* registered = hub_ ? hub_->find_registered(peer.record.id) : nullptr) {
+  if (const RegisteredNode* registered =
+          registrar_ ? registrar_->find_registered(peer.record.id) : nullptr) {
     if (registered->endpoint.port != 0) return wireguard::Route{kSocket, registered->endpoint};
   }
   return std::nullopt;
@@ -247,7 +250,7 @@ void SessionManager::record_handshake(Instant now, const Session& session) {
 }
 
 void SessionManager::unregister(Instant now, const Id& id) {
-  if (hub_) return hub_->unregister(now, id);
+  if (registrar_) return registrar_->unregister(now, id);
   relay_.release(id);
 }
 

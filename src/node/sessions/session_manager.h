@@ -5,13 +5,14 @@
 //   3. When it closes, the delegate releases the state that other components hold for it.
 #pragma once
 #include "node/core/identity/handshake_history.h"
-#include "node/hub/registrar.h"
 #include "node/paths/hub_client/hub_client.h"
 #include "node/paths/path_manager.h"
 #include "node/paths/tcp_fallback/transport_manager.h"
 #include "node/reporting/counters.h"
 
 namespace ginnel::node {
+
+class Registrar;
 
 class SessionManager final : Component, public SessionOpener, public SessionControl {
  public:
@@ -32,7 +33,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   SessionManager(const NodeContext& context, Delegate& delegate, const LocalIdentity& identity,
                  Directory& nodes, HandshakeHistory& handshakes, AdmissionPolicy& admission,
                  PathManager& paths, TransportManager& transports, RelayServer& relay,
-                 Registrar* hub, HubClient& hub_client, NodeCounters& counters)
+                 Registrar* registrar, HubClient& hub_client, NodeCounters& counters)
       : Component(context),
         delegate_(delegate),
         identity_(identity),
@@ -42,7 +43,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
         paths_(paths),
         transports_(transports),
         relay_(relay),
-        hub_(hub),
+        registrar_(registrar),
         hub_client_(hub_client),
         counters_(counters) {}
 
@@ -83,7 +84,7 @@ class SessionManager final : Component, public SessionOpener, public SessionCont
   PathManager& paths_;
   TransportManager& transports_;
   RelayServer& relay_;
-  Registrar* const hub_;  // null unless this node is a hub
+  Registrar* const registrar_;  // null unless this node is a hub
   HubClient& hub_client_;
   NodeCounters& counters_;
   std::list<wireguard::PeerHandle> provisional_;  // oldest first; some may have authenticated since

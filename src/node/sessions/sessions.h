@@ -28,6 +28,8 @@ class Sessions final : Component,
   // Call when the memory budget of the KCP streams has space again.
   void resume_blocked_senders(Instant now);
   void handle_timeout(Instant now);
+  // Call after the timers of all subsystems, since any of them can start a handshake.
+  void finish_timeout(Instant now);
   std::optional<Instant> next_timeout() const;
 
   SessionManager manager;

@@ -372,7 +372,7 @@ TEST_F(NodeTest, RelaySlotOutlivesRegistrationBriefly) {
     return hub_->node->relay_server().forward(wire_.now(), copy).has_value();
   };
   EXPECT_TRUE(is_relayed_after(20s));
-  EXPECT_FALSE(hub_->node->hub()->find_registered(alice->node->self().id));
+  EXPECT_FALSE(hub_->node->registrar()->find_registered(alice->node->self().id));
   EXPECT_FALSE(is_relayed_after(20s));
 }
 
@@ -511,7 +511,8 @@ TEST_F(NodeTest, HubPushesPeerListWithoutBeingAsked) {
 TEST_F(NodeTest, RetriesHeartbeatsAndRegistersAgainAfterOutage) {
   const auto alice = join_and_start("alice");
   const auto is_registered = [&] {
-    return hub_->node->hub()->registered_count() == 1 && alice->node->hub_client().has_online_hub();
+    return hub_->node->registrar()->registered_count() == 1 &&
+           alice->node->hub_client().has_online_hub();
   };
   const auto survives_outage = [&](Nanoseconds outage) {
     wire_.drop = [&, until = wire_.now() + outage](const Endpoint&, const Endpoint&) {

@@ -1,5 +1,6 @@
 #include "node/members/directory/directory_client.h"
 
+#include "node/hub/registrar.h"
 #include "node/paths/hub_client/peer_cache.h"
 #include "proto/records/codec.h"
 
@@ -66,10 +67,14 @@ void DirectoryClient::set_global(Instant now, GlobalRole role, bool is_set) {
   if (std::exchange(profile_.is_global, is_global) != is_global) publish_profile(now);
 }
 
+void DirectoryClient::add_metadata_owner(Instant now, const Id& id) {
+  if (registrar_) registrar_->directory().add_metadata_owner(now, id);
+}
+
 void DirectoryClient::publish_profile(Instant now) {
   for (auto& [hub, view] : views_) view.has_sent_profile = false;
   for (const auto& [handle, session] : sessions_.hubs()) wake(*session);
-  if (hub_) hub_->directory().handle_profile(now, self_.id, encode(profile_));
+  if (registrar_) registrar_->directory().handle_profile(now, self_.id, encode(profile_));
 }
 
 // --- Hubs
@@ -116,7 +121,8 @@ void DirectoryClient::handle_goodbye(Instant now, const Session& session, ConstB
   const Id& id = *session.id;
   subscribers_.set_stopped(id, true);
   awaited_.erase(id);
-  if (hub_ && hub_->is_registered(id)) has_last_node_left_ = hub_->registered_count() == 1;
+  if (registrar_ && registrar_->is_registered(id))
+    has_last_node_left_ = registrar_->registered_count() == 1;
   review_at(now);
 }
 
@@ -173,8 +179,8 @@ void DirectoryClient::pump(Instant now, Session& session) {
 }
 
 void DirectoryClient::read_own_directory(Instant now) {
-  if (!hub_) return;
-  directory::Server& server = hub_->directory();
+  if (!registrar_) return;
+  directory::Server& server = registrar_->directory();
   const auto send_watch = [&](ConstBytes body) { return server.handle_watch(self_.id, body); };
   ByteVector update;
   const auto receive = [&](ConstBytes body) {
@@ -227,7 +233,8 @@ bool DirectoryClient::is_current(Instant now, std::span<const directory::Key> ke
 
 // Whether the silence of a subscriber is its own outage rather than ours.
 bool DirectoryClient::is_connected(Instant now) const {
-  return (hub_ && hub_->registered_count() > 0) || has_last_node_left_ || is_current(now, {});
+  return (registrar_ && registrar_->registered_count() > 0) || has_last_node_left_ ||
+         is_current(now, {});
 }
 
 ChannelDirectory::Coverage DirectoryClient::coverage(Instant now, const KcpStreamKey& channel) {
@@ -268,7 +275,7 @@ void DirectoryClient::review_at(Instant at) {
 void DirectoryClient::review(Instant now) {
   watches_.review_size();
   if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.paths_changed();
-  if (hub_ && hub_->registered_count() > 0) has_last_node_left_ = false;
+  if (registrar_ && registrar_->registered_count() > 0) has_last_node_left_ = false;
   const bool before = was_complete_;
   const auto is_selective = [&](const auto& entry) {
     return watches_.is_online(entry.first) && !entry.second.watches.mode_of(directory::kAll);
@@ -276,11 +283,11 @@ void DirectoryClient::review(Instant now) {
   if (std::ranges::any_of(views_, is_selective)) was_complete_ = false;
   if (is_current(now, kAllKeys)) was_complete_ = true;
   subscribers_.set_connected(now, is_connected(now));
-  if (hub_) {
+  if (registrar_) {
     await_subscribers(now);
-    hub_->directory().set_completeness(now, !was_complete_      ? Completeness::kWaiting
-                                            : indirect_.empty() ? Completeness::kComplete
-                                                                : Completeness::kPartial);
+    registrar_->directory().set_completeness(now, !was_complete_      ? Completeness::kWaiting
+                                                  : indirect_.empty() ? Completeness::kComplete
+                                                                      : Completeness::kPartial);
   }
   if (was_complete_ != before || !unsaved_.empty()) schedule_save(now);
   for (const auto& [hub, view] : views_) {

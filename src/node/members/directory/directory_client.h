@@ -13,7 +13,6 @@
 // A hub is trusted only for liveness, relay indices and channels. Certificates prove identities,
 // and each node signs its own endpoints and member tags.
 #pragma once
-#include "node/hub/registrar.h"
 #include "node/members/directory/entry_cache.h"
 #include "node/members/directory/subscriber_table.h"
 #include "node/members/directory/watch_manager.h"
@@ -21,9 +20,11 @@
 
 namespace ginnel::node {
 
+class Registrar;
+
 class DirectoryClient final : Component, public ChannelDirectory, public DirectoryService {
  public:
-  DirectoryClient(const NodeContext& node, Pins& pins, Directory& directory, Registrar* hub,
+  DirectoryClient(const NodeContext& node, Pins& pins, Directory& directory, Registrar* registrar,
                   PathManager& paths)
       : Component(node),
         opener_(node.services.opener),
@@ -32,7 +33,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
         observer_(node.services.observer),
         pins_(pins),
         mutable_directory_(directory),
-        hub_(hub),
+        registrar_(registrar),
         paths_(paths),
         watches_(node, views_),
         subscribers_(node),
@@ -62,9 +63,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
     watches_.set_routers(now, std::move(keys));
   }
   void use_relays(Instant now) override { watches_.use_relays(now); }
-  void add_metadata_owner(Instant now, const Id& id) override {
-    if (hub_) hub_->directory().add_metadata_owner(now, id);
-  }
+  void add_metadata_owner(Instant now, const Id& id) override;
   void set_member(Instant now, directory::Member member) override;
   void set_global(Instant now, GlobalRole role, bool is_set) override;
 
@@ -146,7 +145,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   Service<ChangeObserver> observer_;
   Pins& pins_;
   Directory& mutable_directory_;  // aliases directory_
-  Registrar* const hub_;          // null unless this node is a hub
+  Registrar* const registrar_;    // null unless this node is a hub
   PathManager& paths_;
   HubViews views_;
   WatchManager watches_;

@@ -3,6 +3,7 @@
 //   1. handle(Entry)       updates the hub's listing
 //   2. complete_listings   finds or fetches the parts that came as hashes
 //   3. apply               admits the certificate, and passes the listing on
+#include "node/hub/registrar.h"
 #include "node/members/directory/directory_client.h"
 
 namespace ginnel::node {
@@ -350,9 +351,9 @@ void DirectoryClient::refresh_subscriber(Instant now, const Id& id, ProfilePtr l
   const bool is_subscriber = subscribers_.last_profile(id) != nullptr;
   if (!is_subscriber) clock_conflicts_.erase(id);
   if (!config_.hub || is_subscriber || cache_.find(id)) unsaved_.insert(id);
-  if (!hub_) return;
+  if (!registrar_) return;
   const Listing* own = views_.at(self_.id).find(id);
-  if (own && !own->is_online && !is_subscriber) hub_->directory().expire(now, id);
+  if (own && !own->is_online && !is_subscriber) registrar_->directory().expire(now, id);
   // If only another hub has the subscriber's channels, this one reports its directory as kPartial.
   indirect_.erase(id);
   if ((directory_.find(id) || clock_conflicts_.contains(id)) &&

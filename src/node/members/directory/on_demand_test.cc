@@ -150,14 +150,14 @@ TEST_F(OnDemand, RestartCostsTheSameAtTwoSizes) {
   for (const std::size_t more : {17u, 30u}) {
     add_bystanders(more);
     run_for(10s);
-    const std::uint64_t before = hub_->node->hub()->directory().notifications();
+    const std::uint64_t before = hub_->node->registrar()->directory().notifications();
     const Host bystander = bystanders_.back();
     bystander->events.clear();
     const std::size_t bytes = traffic_of(alice->host->endpoint, [&] {
       restart(alice);
       run_for(3s);
     });
-    costs.emplace_back(bytes, hub_->node->hub()->directory().notifications() - before);
+    costs.emplace_back(bytes, hub_->node->registrar()->directory().notifications() - before);
     EXPECT_EQ(bystander->events.size(), 0u);
   }
   EXPECT_LE(costs[1].first, costs[0].first * 11 / 10);
@@ -330,7 +330,7 @@ TEST_F(OnDemand, NoClaimOfAMemberSendsItsEntryToIdleNodes) {
   const Host mallory = start(std::move(config), std::move(identity), next_endpoint(), 5);
   mallory->node->routes().set_policy(wire_.now(), {.advertised = {kAllIpv4}});
   run_for(3s);
-  const directory::Server& server = hub_->node->hub()->directory();
+  const directory::Server& server = hub_->node->registrar()->directory();
   const std::uint64_t changes = server.changes(), notifications = server.notifications();
   for (int i = 0; i < 5; ++i) {
     mallory->node->receiver().subscribe("c" + std::to_string(i));
@@ -575,7 +575,7 @@ TEST_P(RandomFaults, EveryViewBecomesExact) {
       case 5: client.coverage(wire_.now(), channels[channel]); break;
       case 6: client.watch_all(wire_.now()); break;
       case 7: (void)peer->node->resolve("n" + std::to_string(rng.index(peers.size()))); break;
-      case 8: hub->node->hub()->unregister(wire_.now(), id);  // as when it needs a new lease
+      case 8: hub->node->registrar()->unregister(wire_.now(), id);  // as when it needs a new lease
     }
     run_for(std::array<Nanoseconds, 5>{10ms, 100ms, 3s, 20s, 200s}[rng.index(5)]);
   }

@@ -1,5 +1,6 @@
 // Waits until the other nodes know this node's channels (docs/design/directory.md, "Visibility").
 // Only the hubs know who watches the entry, so each of them is asked to confirm that.
+#include "node/hub/registrar.h"
 #include "node/members/directory/directory_client.h"
 
 namespace ginnel::node {
@@ -51,7 +52,7 @@ void DirectoryClient::request_confirmation(Instant now, const Id& hub, std::uint
   if (hub == self_.id) {
     if (!view.watches.is_synced()) return;
     visibility.requested = version;
-    hub_->directory().handle_announce(now, hub, request);
+    registrar_->directory().handle_announce(now, hub, request);
     return;
   }
   // The request must follow the profile, and a hub ignores it until it serves the node's watches.

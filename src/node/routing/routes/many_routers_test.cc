@@ -98,7 +98,7 @@ class ManyRouters : public NodeTest {
                      forgery::sign(router, header, records::Routes{router.chain, {{range}}})});
       const PeerRecord record =
           TrustStore(router.network).describe(certificate, SharedBytes(router.chain));
-      directory::Server& server = hub.hub()->directory();
+      directory::Server& server = hub.registrar()->directory();
       server.publish(wire_.now(), record.id, {record.chain, {}, 1000 + routers_, keys_of(record)});
       server.handle_profile(wire_.now(), record.id, encode(directory::Profile{.is_global = true}));
       last_router_ = std::move(router);

@@ -33,7 +33,7 @@ class LifecycleTest : public NodeTest {
     wire_.run(time, [] { return false; });
   }
   Administration& admin() { return hub_->node->admin(); }
-  Registrar& hub() { return *hub_->node->hub(); }
+  Registrar& hub() { return *hub_->node->registrar(); }
   std::string invite(const InviteOptions& options) {
     return admin().invite(wire_.now(), options).value();
   }
@@ -135,7 +135,7 @@ TEST_F(LifecycleTest, EphemeralNodeThatStopsCleanlyGetsItsNameBack) {
       const auto member = host->node->cluster().agent()->member("grafana");
       return host->node->resolve("grafana").value_or(Id()) == id && member &&
              member->state == swim::State::kAlive &&
-             (!host->node->is_hub() || host->node->hub()->is_registered(id));
+             (!host->node->is_hub() || host->node->registrar()->is_registered(id));
     };
     ASSERT_TRUE(wire_.run(wire_.drop ? 45s : 5s,
                           [&] { return std::ranges::all_of(residents(), knows_job); }));
@@ -151,7 +151,7 @@ TEST_F(LifecycleTest, EphemeralNodeThatStopsCleanlyGetsItsNameBack) {
       };
     }
     job->node->leave(wire_.now());
-    ASSERT_TRUE(wire_.run(1s, [&] { return !next->node->hub()->is_registered(id); }));
+    ASSERT_TRUE(wire_.run(1s, [&] { return !next->node->registrar()->is_registered(id); }));
     kill(job);
     if (rng_.chance(0.3)) run_for(3s);
   }
@@ -477,7 +477,7 @@ TEST_F(LifecycleTest, ReadmitsAnExpiredNodeWithItsCurrentTags) {
   pass_days(140);
   EXPECT_EQ(hub_->node->registry().find(before.id).value().not_after, before.not_after);
   restart(hub_b_);
-  const Sighting& entry = hub_b_->node->hub()->sightings().at(before.id);
+  const Sighting& entry = hub_b_->node->registrar()->sightings().at(before.id);
   EXPECT_NEAR(static_cast<double>(entry.last_seen), last_seen, 5);
   EXPECT_EQ(entry.software_version, "1.2.3");
   restart(laptop);

@@ -87,7 +87,7 @@ TEST_F(MemberLifecycleTest, RevokesOfflineNodeByNameAfterRestart) {
   alice->host->down = false;
   run_for(20s);
   EXPECT_FALSE(sees_online(*hub_, "alice"));
-  EXPECT_EQ(hub_->node->hub()->registered_count(), 0u);
+  EXPECT_EQ(hub_->node->registrar()->registered_count(), 0u);
   EXPECT_EQ(hub_->node->admin().revoke(wire_.now(), "nobody").error().code, Errc::kUnknownPeer);
 }
 

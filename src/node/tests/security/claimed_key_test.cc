@@ -117,11 +117,12 @@ TEST_F(ClaimedKey, DoesNotAllowImpersonation) {
   EXPECT_FALSE(was_impersonated());
   // Alice connects while Mallory still holds the old session's keys.
   const auto running = start(std::move(config), std::move(identity), next_endpoint(), 5);
-  EXPECT_TRUE(wire_.run(10s, [&] { return hub_->node->hub()->find_registered(alice) != nullptr; }));
+  EXPECT_TRUE(
+      wire_.run(10s, [&] { return hub_->node->registrar()->find_registered(alice) != nullptr; }));
   thief->send(wire::Datagram{"chat", bytes_of("it is me, Alice")});
   run_for(1s);
   EXPECT_FALSE(was_impersonated());
-  EXPECT_TRUE(hub_->node->hub()->find_registered(alice));
+  EXPECT_TRUE(hub_->node->registrar()->find_registered(alice));
 }
 
 TEST_F(ClaimedKey, ClaimedHubKeyDoesNotBlockRegistration) {
@@ -137,8 +138,9 @@ TEST_F(ClaimedKey, ClaimedHubKeyDoesNotBlockRegistration) {
   ASSERT_TRUE(wire_.run(5s, [&] { return hub->received(wire::FrameType::kRegister); }));
   const auto thief = claim_key(*bob, hub_key);
   hub->send_records(forgery::hub_records(identity_, kHubEndpoint, wall()));
-  EXPECT_TRUE(wire_.run(
-      20s, [&] { return hub_->node->hub()->find_registered(bob->node->self().id) != nullptr; }));
+  EXPECT_TRUE(wire_.run(20s, [&] {
+    return hub_->node->registrar()->find_registered(bob->node->self().id) != nullptr;
+  }));
 }
 
 }  // namespace

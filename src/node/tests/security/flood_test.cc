@@ -427,7 +427,7 @@ TEST_F(FloodTest, ThrottledNodeKeepsItsLockAndLosesNoMessage) {
   Session& session = *sessions.find(identity_.id());
   const ByteVector filler =
       records::encode(Message(records::message::Stored{std::vector<records::Hash>(3000)}));
-  const auto changes = [&] { return hub_->node->hub()->directory().changes(); };
+  const auto changes = [&] { return hub_->node->registrar()->directory().changes(); };
   for (int sent = 0; sent < 90; run_for(20ms))
     sent += sessions.send_control(session, ControlType::kRecords, filler);
   const std::uint64_t changes_before = changes();

@@ -67,9 +67,9 @@ TEST_F(IncarnationTest, DeferredPacketMayCloseItsSession) {
   const Id id = alice_identity_.id();
   constexpr Nanoseconds kChallengeTimeout = 1s;  // see DuplicateDetector
   run_for(kChallengeTimeout / 2);
-  ASSERT_TRUE(hub_->node->hub()->is_registered(id));
+  ASSERT_TRUE(hub_->node->registrar()->is_registered(id));
   run_for(kChallengeTimeout);
-  EXPECT_FALSE(hub_->node->hub()->is_registered(id));
+  EXPECT_FALSE(hub_->node->registrar()->is_registered(id));
   EXPECT_FALSE(hub_->node->sessions().find(id));
 
   const auto restarted = start_alice(at_);

@@ -84,8 +84,8 @@ TEST_F(MemberLimits, CannotDiscreditConfirmedPublicEndpoint) {
   const Endpoint lie{Address::v4(192, 0, 2, 1), 7700};
   send_register(identity, *attacker, 1, lie);
   run_for(1s);
-  ASSERT_EQ(hub_->node->hub()->registered().at(identity.id()).hub_endpoint, lie);
-  EXPECT_EQ(hub_->node->hub()->reachability().confirmed, kHubEndpoint);
+  ASSERT_EQ(hub_->node->registrar()->registered().at(identity.id()).hub_endpoint, lie);
+  EXPECT_EQ(hub_->node->registrar()->reachability().confirmed, kHubEndpoint);
 }
 
 // A CHECK that shares a packet with other frames gets no reply, because the source may be spoofed.
