@@ -53,10 +53,11 @@ class MixedReleases : public AdministeredNetwork {
     node.on_frame = nullptr;
     return has_response;
   }
-  bool has_warned_of_an_old_release() const {
+  bool has_warned_of_an_old_release(const std::string& start) const {
     return std::ranges::any_of(hub_->events, [](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
-      return notice && notice->text.ends_with("is older than 0.4");
+      return notice && notice->text.starts_with(start) &&
+             notice->text.ends_with("is older than 0.4");
     });
   }
   LocalIdentity enroll_without_starting(const std::string& token) {
@@ -168,7 +169,8 @@ TEST_F(MixedReleases, OldNodeIsRefusedAndReturnsByUpgrading) {
   const auto node = connect(identity, kVersionOf03);
   EXPECT_THAT(node->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
   EXPECT_FALSE(is_accepted(*node));
-  EXPECT_TRUE(has_warned_of_an_old_release());
+  // Anyone could have sent this certificate.
+  EXPECT_TRUE(has_warned_of_an_old_release("refused a node that claims to be"));
   send_hello(*node, identity, wire::kWireVersion);
   EXPECT_TRUE(is_accepted(*node));
   // A rollback must not inherit the session.
@@ -203,7 +205,7 @@ TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
     return joiner->rejections();
   };
   EXPECT_THAT(join_as("old", kVersionOf03), ::testing::ElementsAre(wire::RejectCode::kVersion));
-  EXPECT_TRUE(has_warned_of_an_old_release());
+  EXPECT_TRUE(has_warned_of_an_old_release("refused to enroll"));
   const std::size_t members = at("hub").registry().members().size();
   EXPECT_THAT(join_as("new", wire::kWireVersion), ::testing::IsEmpty());
   EXPECT_EQ(at("hub").registry().members().size(), members + 1);

@@ -42,7 +42,8 @@ Result<records::Enrollment, Rejection> EnrollmentServer::authenticate(Instant no
   // Checked first, so that the token still works after the upgrade.
   const std::uint8_t version = std::max(join->version, session.hello.negotiated().version);
   if (version < requirement_of(records_.level()).wire_version) {
-    out_.warn_rate_limited(now, next_warning_, {},
+    // Anyone can cause this warning, so it must not suppress the others.
+    out_.warn_rate_limited(now, next_version_warning_, {},
                            "refused to enroll a node: its release of Ginnel is older than " +
                                requirement_of(records_.level()).release_text());
     return Fail(Rejection{RejectCode::kVersion,

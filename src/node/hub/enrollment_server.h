@@ -47,6 +47,7 @@ class EnrollmentServer : Component {
   std::uint64_t restored_at_ = 0;      // Unix microseconds; 0 once an earlier node is back
   std::set<Id> queried_;
   Instant next_warning_;
+  Instant next_version_warning_;
 };
 
 }  // namespace ginnel::node

@@ -90,10 +90,12 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
   const bool is_peer_newer = hello.version_min > wire::kWireVersion;
   const auto certificate = records::parse_certificate(hello.chain);
   if (certificate && !is_peer_newer) {
-    // The certificate is not verified, so all unknown peers share one rate limit.
+    // The certificate is not verified, so anyone can present it. For the same reason, all unknown
+    // peers share one rate limit.
+    const std::string peer =
+        session.id ? session.id->text() : "a node that claims to be " + certificate->id().text();
     out_.warn_rate_limited(now, session.id ? session.next_notice : next_version_warning_, {},
-                           "refused " + certificate->id().text() +
-                               ": its release of Ginnel is older than " +
+                           "refused " + peer + ": its release of Ginnel is older than " +
                                requirement_of(records_.level()).release_text(),
                            hints::kShowLevel);
   }

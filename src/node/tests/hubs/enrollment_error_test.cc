@@ -43,6 +43,28 @@ TEST_F(EnrollmentErrorTest, ReportsAddressExhaustionOnBothSides) {
   EXPECT_TRUE(join(shared, identity, "later")) << "the same token works once an address is freed";
 }
 
+TEST_F(EnrollmentErrorTest, OldJoinerDoesNotSuppressOtherWarnings) {
+  const std::string one = token();
+  const auto old =
+      start_impostor(make_identity(Role::kPeer, identity_.network, rng_), *hub_, next_endpoint());
+  old->send(wire::Join{{}, {}, 4});
+  ASSERT_TRUE(wire_.run(3s, [&] { return !old->rejections().empty(); }));
+  ASSERT_EQ(old->rejections().front(), wire::RejectCode::kVersion);
+
+  hub_->fail_stores = true;
+  LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
+  EXPECT_FALSE(join(one, identity, "alice"));
+  EXPECT_FALSE(notices(HealthCode::kNoNewcomers).empty());
+}
+
+TEST_F(EnrollmentErrorTest, PeerRefusesToEnroll) {
+  const auto alice = join_and_start("alice");
+  const auto joiner = start_impostor(enroll("bob").second, *alice, next_endpoint());
+  joiner->send(wire::FrameType::kJoin, ByteVector(1));
+  ASSERT_TRUE(wire_.run(3s, [&] { return !joiner->rejections().empty(); }));
+  EXPECT_EQ(joiner->rejections().front(), wire::RejectCode::kNotAHub);
+}
+
 TEST_F(EnrollmentErrorTest, ReportsClockSkew) {
   for (const Nanoseconds error : {-400 * 86400s, 400 * 86400s}) {
     const std::string one = token();
