@@ -51,5 +51,9 @@ TEST(ClientDocuments, MissingFieldsAndUnknownNamesUseDefaults) {
   }
 }
 
+TEST(ClientDocuments, UnknownSeverityIsAnError) {
+  EXPECT_EQ(decode<Problem>(R"({"severity":"fatal"})").value().severity, Severity::kError);
+}
+
 }  // namespace
 }  // namespace ginnel::doc
