@@ -41,8 +41,9 @@ int load_filter(scmp_filter_ctx filter) {
                              static_cast<scmp_datum_t>(::getpid())};
   if (const int error = ::seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SYS_tgkill, 1, &own_pid))
     return error;
-  const int error = ::seccomp_load(filter);
-  return error == -ECANCELED ? -errno : error;  // ECANCELED stands for any error of the kernel
+  // Otherwise, every error of the kernel would be reported as ECANCELED.
+  if (const int error = ::seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1)) return error;
+  return ::seccomp_load(filter);
 }
 
 }  // namespace
