@@ -2,7 +2,7 @@
 //
 // The build derives the table's constants, such as HealthCode::kDisk and hints::kListHubs, and puts
 // them into "base/problem_ids.h". Include that file only from source files, so that a new entry
-// recompiles little.
+// recompiles only the modules that report problems.
 #pragma once
 #include <ginnel/error.h>
 
