@@ -30,7 +30,6 @@ option(GINNEL_BUILD_TOOLS "Build the demo and the link emulator" OFF)
 option(GINNEL_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(GINNEL_HARDEN "Enable compiler and linker hardening" ON)
 option(GINNEL_UNITY_BUILD "Compile each module as one translation unit" ON)
-option(GINNEL_OPTIMIZE_HOT_CODE "Optimize the code that handles packets more than the rest" ON)
 option(GINNEL_FUZZ "Build the fuzz targets with libFuzzer (Clang only)" OFF)
 set(GINNEL_SANITIZE "" CACHE STRING "Argument of -fsanitize, for example address,undefined")
 
