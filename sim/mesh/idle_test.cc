@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "node/coordination/master/election_manager.h"
+#include "node/hub/registrar.h"
 #include "node/members/gossip/cluster.h"
 #include "node/reporting/status_view.h"
 #include "sim/mesh/idle_mesh.h"

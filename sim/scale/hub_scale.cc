@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/testing/heap.h"
+#include "node/hub/registrar.h"
 #include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 

@@ -5,6 +5,7 @@
 
 #include <array>
 
+#include "node/hub/registrar.h"
 #include "node/reporting/status_view.h"
 #include "sim/checkers/delivery_checker.h"
 #include "sim/checkers/nonce_checker.h"

@@ -6,6 +6,7 @@
 #include "local_api/status/election_status.h"
 #include "local_api/status/kv_status.h"
 #include "local_api/status/subjects.h"
+#include "node/hub/registrar.h"
 #include "node/members/health_reports.h"
 #include "node/node.h"
 #include "node/reporting/status_view.h"

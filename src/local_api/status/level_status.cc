@@ -3,6 +3,7 @@
 #include <sstream>
 
 #include "io/clock.h"
+#include "node/core/levels.h"
 #include "node/node.h"
 #include "node/reporting/sighting_service.h"
 

@@ -11,6 +11,7 @@
 #include "local_api/status/level_status.h"
 #include "local_api/status/status_tag.h"
 #include "local_api/status/subjects.h"
+#include "node/hub/registrar.h"
 #include "node/members/directory/directory_client.h"
 #include "node/members/gossip/cluster.h"
 #include "node/node.h"

@@ -54,7 +54,7 @@ class MixedReleases : public AdministeredNetwork {
     return has_response;
   }
   bool has_warned_of_an_old_release(const std::string& start) const {
-    return std::ranges::any_of(hub_->events, [](const Event& event) {
+    return std::ranges::any_of(hub_->events, [&](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
       return notice && notice->text.starts_with(start) &&
              notice->text.ends_with("is older than 0.4");

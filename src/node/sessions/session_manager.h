@@ -7,6 +7,7 @@
 #include "node/core/identity/handshake_history.h"
 #include "node/paths/hub_client/hub_client.h"
 #include "node/paths/path_manager.h"
+#include "node/paths/relay/relay_server.h"
 #include "node/paths/tcp_fallback/transport_manager.h"
 #include "node/reporting/counters.h"
 

@@ -7,6 +7,7 @@
 
 #include "base/reader.h"
 #include "node/admin/administration.h"
+#include "node/hub/registrar.h"
 #include "node/messaging/message_sender.h"
 #include "node/messaging/pings.h"
 #include "node/reporting/status_view.h"

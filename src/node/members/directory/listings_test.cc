@@ -1,6 +1,7 @@
 // Whole nodes in a network whose hubs refer to certificates by hash.
 #include "node/members/directory/directory_client.h"
 #include "node/testing/network.h"
+#include "proto/directory/server.h"
 #include "proto/wire/signing.h"
 
 namespace ginnel::node {

@@ -4,6 +4,7 @@
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "node/admin/administration.h"
+#include "node/hub/registrar.h"
 #include "node/members/gossip/cluster.h"
 #include "node/messaging/message_sender.h"
 #include "node/messaging/streams.h"

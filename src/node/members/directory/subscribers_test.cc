@@ -3,6 +3,7 @@
 #include "node/members/directory/directory_client.h"
 #include "node/messaging/message_sender.h"
 #include "node/testing/network.h"
+#include "proto/directory/server.h"
 
 namespace ginnel::node {
 namespace {

@@ -1,6 +1,7 @@
 // Ephemeral nodes, replacement, removal and readmission, on two hubs in virtual time.
 #include "base/testing/heap.h"
 #include "node/admin/administration.h"
+#include "node/hub/registrar.h"
 #include "node/members/node_reaper.h"
 #include "node/messaging/message_sender.h"
 #include "node/reporting/sighting_service.h"

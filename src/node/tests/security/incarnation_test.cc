@@ -5,6 +5,7 @@
 
 #include "base/problems.h"
 #include "node/core/identity/epoch.h"
+#include "node/hub/registrar.h"
 #include "node/messaging/message_sender.h"
 #include "node/messaging/pings.h"
 #include "node/reporting/status_view.h"
