@@ -48,8 +48,11 @@ diagnostics::Daemon daemon_view(const std::optional<doc::Status>& status) {
   }
   for (const doc::Problem& entry : status->health) {
     if (entry.code == HealthCode::kWitness) out.lacks_witness = true;
+    // A later release may have other severities, which must not pass as "ok".
+    const Severity severity =
+        entry.severity == Severity::kWarning ? Severity::kWarning : Severity::kError;
     if (is_listed_by_doctor(entry.code))
-      out.problems.push_back({entry.code, entry.severity, entry.text, entry.fix});
+      out.problems.push_back({entry.code, severity, entry.text, entry.fix});
   }
   return out;
 }

@@ -11,7 +11,6 @@ void describe(Coder& coder, ProblemCode& code) {
 }
 
 void describe(Coder& coder, Severity& severity) {
-  if (coder.is_decoding()) severity = Severity::kError;  // in case a later release has another
   describe_enum(coder, severity, severity_name, Severity::kError);
 }
 

@@ -51,9 +51,5 @@ TEST(ClientDocuments, MissingFieldsAndUnknownNamesUseDefaults) {
   }
 }
 
-TEST(ClientDocuments, UnknownSeverityIsAnError) {
-  EXPECT_EQ(decode<Problem>(R"({"severity":"fatal"})").value().severity, Severity::kError);
-}
-
 }  // namespace
 }  // namespace ginnel::doc
