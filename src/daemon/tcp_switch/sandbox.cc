@@ -41,9 +41,9 @@ int load_filter(scmp_filter_ctx filter) {
                              static_cast<scmp_datum_t>(::getpid())};
   if (const int error = ::seccomp_rule_add_array(filter, SCMP_ACT_ALLOW, SYS_tgkill, 1, &own_pid))
     return error;
-  // Otherwise, every error of the kernel would be reported as ECANCELED.
-  if (const int error = ::seccomp_attr_set(filter, SCMP_FLTATR_API_SYSRAWRC, 1)) return error;
-  return ::seccomp_load(filter);
+  const int error = ::seccomp_load(filter);
+  // ECANCELED stands for any error of the kernel.
+  return error == -ECANCELED && errno != 0 ? -errno : error;
 }
 
 }  // namespace
