@@ -346,12 +346,13 @@ class GINNEL_EXPORT Node {
                                             std::chrono::nanoseconds timeout);
 
   /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h).
-  /// Members reach it with dial() or plain TCP, but a server of the daemon's host keeps its own
-  /// connections (docs/design/ports.md). If several programs on one daemon listen on it, they
-  /// take turns.
+  /// Members reach it with dial() or plain TCP. A daemon with a TUN device binds the port on its
+  /// overlay addresses. Programs of one user that listen on the same port take turns.
   ///
-  /// Errors: kUsage (port 0, or on Windows), kPortBusy (an earlier subscription is not canceled),
-  /// kFile or kPermission (no private directory or descriptor), kLimit, kClosed.
+  /// Errors: kUsage (port 0, or on Windows), kPortBusy (the port is in use by the host, another
+  /// user, `ports.serve` or this Node), kPermission (the port is below 1024, and the user is
+  /// neither root nor the daemon's), kFile or kPermission (no private directory or descriptor),
+  /// kLimit, kClosed.
   Result<ListeningSocket, Error> listen(std::uint16_t port);
   /// Returns the identity of the peer behind a socket that was accepted from listen(). Changes of
   /// its name, tags or owner take effect with the next data that it sends.

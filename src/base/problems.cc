@@ -105,8 +105,9 @@ constexpr CodeEntry kCodes[] = {
      "The Master changed, or a lock was lost because its lease was not renewed in time. Try again. "
      "Writes made in the meantime are safe if the storage checks the fencing token."},
     {Errc::kPortBusy, "E_PORT_BUSY", kExitFailed,
-     "The UDP port is in use by another program, named in the message if known. Stop it, or change "
-     "the port with `ginnel config set node.listen PORT`. A hub also needs the next port up."},
+     "The port is in use by another program, named in the message if known. Stop it, or choose "
+     "another port. For the node's UDP port, that is `ginnel config set node.listen PORT`. A hub "
+     "also needs the next port up."},
     {Errc::kAddressInUse, "E_ADDRESS_IN_USE", kExitFailed,
      "The overlay's IPv4 range is already in use on the interface shown, so the overlay is "
      "IPv6-only on this host. Free up the range and restart the node, or create the network with a "

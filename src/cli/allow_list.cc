@@ -27,10 +27,19 @@ Result<std::vector<PeerSpec>, Error> allowed_peers(Context& context, const Argum
   if (!response) return Fail(response.error());
   const doc::Status& status = *response;
   const std::string network = status.network;
+  PeerInfo self;
+  self.id = status.self.id;
+  self.name = status.self.name;
+  self.addresses = status.self.addresses;
   for (const std::string& name : arguments.all("--allow")) {
     out.push_back(PeerSpec::parse(name, network));
     if (out.back().has_foreign_domain()) return Fail(foreign_domain_error(name, network));
-    if (find_peer(status, name) == nullptr) warn_unknown_peer(context, arguments, status, name);
+    // The lists of peers, by which a name is later checked, do not include this node.
+    if (out.back().matches(self)) {
+      out.back() = PeerSpec::parse(self.id.text(), network);
+    } else if (find_peer(status, name) == nullptr) {
+      warn_unknown_peer(context, arguments, status, name);
+    }
   }
   return out;
 }

@@ -9,6 +9,7 @@ ginnel_module(daemon COLD NODE
     monitoring/drop_log.cc monitoring/node_events.cc monitoring/undelivered_log.cc
     overlay_dns/dns_relay.cc overlay_dns/overlay_dns.cc
     ports/port_forwarding.cc ports/port_manager.cc ports/port_streams.cc ports/proxy_names.cc
+    ports/published_ports.cc
     routing/accept_rules.cc routing/forwarding_monitor.cc routing/kill_switch.cc
     routing/network_applier.cc routing/network_planner.cc routing/recovery_traffic.cc
     routing/route_coverage.cc

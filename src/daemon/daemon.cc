@@ -121,8 +121,8 @@ Result<void, Error> Daemon::open() {
   if (!plane) return Fail(plane.error());
   (*plane)->on_device_gone([this] { on_tun_deleted(); });
   if (auto done = engine_.start_forwarding(*std::move(plane)); !done) return done;
-  const ApiSources sources{engine_,      *admin_,    overlay_dns_, *tcp_switch_, rates_,
-                           event_lines_, log_lines_, *this,        *this};
+  const ApiSources sources{engine_, *admin_,      overlay_dns_, *tcp_switch_, *published_ports_,
+                           rates_,  event_lines_, log_lines_,   *this,        *this};
   control_ = std::make_unique<ControlSocket>(sources, socket_path_);
   if (auto done = control_->open(); !done) return done;
   if (auto done = start_reconcilers(); !done) return done;
@@ -262,26 +262,25 @@ Result<void, Error> Daemon::open_tcp_switch() {
     if (source) return port_streams_->open_published(*source, to, pipe);
     after_lookup({{to.address.text()}}, [=, this] { port_streams_->open(to, pipe); });
   };
-  const auto is_member = [this](const Address& address) {
-    return port_streams_->node_at(address).has_value();
-  };
-  const auto send_packet = [this](ConstBytes packet) {
-    node().handle_tun_packet(io::now(), packet);
-  };
+  const auto takes_syn = [this](ConstBytes syn) { return published_ports_->takes_syn(syn); };
   const auto log_failure = [](const std::string& reason) {
     spdlog::warn("restarting the userspace TCP stack, which failed: {}", reason);
   };
-  port_streams_ = std::make_unique<PortStreams>(engine_, tcp_switch_, is_userspace());
-  auto started = tcp_switch::TcpSwitch::start({tun_ ? &tun_->device() : nullptr, loop(), look_up,
-                                               open_stream, is_member, send_packet, log_failure});
+  const io::Tun* const tun = tun_ ? &tun_->device() : nullptr;
+  auto started =
+      tcp_switch::TcpSwitch::start({tun, loop(), look_up, open_stream, takes_syn, log_failure});
   if (!started) return Fail(started.error());
   tcp_switch_ = *std::move(started);
+  published_ports_ = std::make_unique<PublishedPorts>(engine_, *tcp_switch_, tun);
+  port_streams_ =
+      std::make_unique<PortStreams>(engine_, *tcp_switch_, *published_ports_, is_userspace());
   return {};
 }
 
 void Daemon::update_tcp_switch() {
   if (!ports_) return;  // still starting
   ports_->update(config(), node().self().addresses);
+  published_ports_->update();
   // The host's routes do not apply to the userspace stack, so they cannot conflict with ours.
   if (is_userspace()) node().routes().set_policy(io::now(), {.accept = accept_rules(engine_)});
 }
@@ -411,6 +410,7 @@ const DropLog& Daemon::sample_drops() {
   DropCounts counts = engine_drops(engine_);
   for (const auto& [reason, count] : sample_firewall_drops()) counts[reason] += count;
   for (const auto& [reason, count] : tcp_switch_->drops()) counts[std::string(reason)] = count;
+  counts["port_not_member"] = published_ports_->non_member_drops();
   if (control_) counts["local_api_limit"] = control_->drops();
   if (web_ui_) counts["http_limit"] = web_ui_->drops();
   const auto add_dns = [&](const DnsServer& server) {
@@ -699,6 +699,10 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   out.tun_error = tun_error_;
   if (out.tun) std::ranges::copy(tun_->skipped_ranges(), std::back_inserter(out.conflicts));
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
+  if (control_) {
+    std::ranges::copy(published_ports_->problems(), std::back_inserter(out.conflicts));
+    std::ranges::copy(control_->refused_listeners(), std::back_inserter(out.conflicts));
+  }
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));
   if (names_) out.names_error = names_->resolution_error();

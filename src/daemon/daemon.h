@@ -35,6 +35,7 @@ namespace ginnel::daemon {
 class ControlSocket;
 class NodeWebUi;
 class PortStreams;
+class PublishedPorts;
 
 class Daemon final : HostView, DaemonControl {
  public:
@@ -159,6 +160,7 @@ class Daemon final : HostView, DaemonControl {
   ByteVector short_names_;                   // as in the database
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
+  std::unique_ptr<PublishedPorts> published_ports_;
   std::unique_ptr<PortStreams> port_streams_;
   std::unique_ptr<ControlSocket> control_;
   std::optional<admin::AdminApi> admin_;

@@ -83,6 +83,11 @@ class TcpListener {
   // "[::]" is dual-stack and "0.0.0.0" is IPv4 only. Port 0 selects an ephemeral port.
   // Errors: kPortBusy, kPermission, kConfigValue (not a local address), kInternal.
   static Result<std::unique_ptr<TcpListener>, Error> open(const Endpoint& bind);
+  // Like open(), for an address of the network interface `device`, which need not have it yet.
+  // Linux 5.7 and later refuse the connections that arrive on other interfaces. The result is
+  // null if the kernel lacks the address family. Linux only.
+  static Result<std::unique_ptr<TcpListener>, Error> open_on(const Endpoint& bind,
+                                                             InterfaceIndex device);
   // Adopts a non-blocking socket, which may also be a Unix socket.
   TcpListener(Fd fd, const Endpoint& local) : fd_(std::move(fd)), local_(local) {}
 
@@ -100,6 +105,8 @@ class TcpListener {
   const Endpoint& local() const { return local_; }
 
  private:
+  static Result<std::unique_ptr<TcpListener>, Error> listen_on(Fd fd, const Endpoint& bind);
+
   Fd fd_;
   Endpoint local_;
 };

@@ -178,6 +178,10 @@ class Node final : ChangeObserver {
   bool has_receiver_index(wireguard::ReceiverIndex index) const;
   // Handles a packet for which ForwardingTable::needs_lookup(). It has passed no access check.
   void handle_unrouted_packet(Instant now, ConstBytes packet);
+  // Responds to a packet from the tunnel as a node without an IP stack does: with
+  // dataplane::kUseStreamMarker to a member's SYN for a published port, and otherwise with a
+  // refusal.
+  void refuse_packet(Instant now, ConstBytes packet);
   // Handles reports of the kind kFrames, which may belong to different sessions.
   void handle_decrypted(Instant now, std::span<const dataplane::RxEvent> packets);
   void handle_receive_report(Instant now, wireguard::ReceiverIndex index,

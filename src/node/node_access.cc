@@ -203,6 +203,11 @@ void Node::handle_unrouted_packet(Instant now, ConstBytes packet) {
   routing_->router.handle_unrouted_packet(now, packet);
 }
 
+void Node::refuse_packet(Instant now, ConstBytes packet) {
+  if (const auto header = dataplane::IpPacket::parse(packet))
+    routing_->router.refuse_packet(now, packet.first(header->size), *header);
+}
+
 void Node::handle_too_large(Instant now, const Endpoint& to, std::size_t datagram_bytes) {
   paths_->manager.handle_too_large(now, to, datagram_bytes);
 }

@@ -78,8 +78,10 @@ bool has_access_rules(const node::Node& core) {
   return !core.replication().is_incomplete() || core.replication().has_lost_records();
 }
 
-Broker::Broker(node::Node& core)
-    : core_(core), distributor_(core, std::bind_front(&Broker::notify, this)) {
+Broker::Broker(node::Node& core, PortBinder* binder)
+    : core_(core),
+      distributor_(core, std::bind_front(&Broker::notify, this)),
+      streams_(core, binder, std::bind_front(&Broker::notify, this)) {
   core_.receiver().subscribe(node::kEndpointsChannel, node::KcpStreamKind::kRequests);
 }
 
@@ -264,7 +266,9 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
   using Kind = Call::Kind;
   if (node::is_private_channel(call.channel)) return false;
   switch (call.kind) {
-    case Kind::kSync: session.sink(Completed{call.call}); break;
+    case Kind::kSync:
+      session.sink(Completed{call.call, streams_.refusal(session.id, call.channel)});
+      break;
     case Kind::kOnline: await_online(session, call); break;
     case Kind::kAcked:
     case Kind::kRequest:

@@ -30,11 +30,12 @@ class Broker {
   // first, and then new ones fail with kLimit.
   static constexpr std::size_t kUnsettledBytesMax = std::size_t{256} << 20;
 
-  explicit Broker(node::Node& core);
+  // `binder` is null for an embedded node, and otherwise outlives the Broker.
+  explicit Broker(node::Node& core, PortBinder* binder = nullptr);
   Broker(const Broker&) = delete;
   Broker& operator=(const Broker&) = delete;
 
-  ClientId connect(Sink sink, StreamBroker::User user = StreamBroker::User::kOwner);
+  ClientId connect(Sink sink, StreamBroker::User user = StreamBroker::kOwner);
   // Aborts the client's deliveries and lets its locks expire. Its messages are still sent.
   void disconnect(Instant now, ClientId id);
   // Returns false if the client has violated the protocol.
@@ -91,7 +92,7 @@ class Broker {
 
   node::Node& core_;
   Distributor distributor_;
-  StreamBroker streams_{core_, std::bind_front(&Broker::notify, this)};
+  StreamBroker streams_;
   node::LookupWaiter lookups_;
   WatchBroker watches_{core_, lookups_, std::bind_front(&Broker::notify, this)};
   swim::QueryCollector queries_;

@@ -88,7 +88,7 @@ struct Send {
 // Answered by Completed.
 struct Call {
   enum class Kind : std::uint8_t {
-    kSync,  // does nothing, after all earlier commands
+    kSync,  // follows all earlier commands; fails if the client's listener on `channel` is refused
     kAcked,
     kRequest,
     kWaitingRequest,

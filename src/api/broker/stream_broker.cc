@@ -10,34 +10,51 @@ namespace ginnel::broker {
 
 // --- Listeners
 
-void StreamBroker::connect(ClientId client, User user) {
-  if (user == User::kOther) unprivileged_.insert(client);
+void StreamBroker::connect(ClientId client, User user) { users_[client] = user; }
+
+// The daemon binds the port for all of its programs, so the kernel's rules for users apply here.
+Result<void, Error> StreamBroker::claim_port(ClientId client, const std::string& channel) {
+  const auto port = wire::published_port(channel);
+  if (!port) return {};
+  const User user = users_.at(client);
+  const std::string context = "cannot publish port " + std::to_string(*port) + ": ";
+  if (*port < kFirstUnprivilegedPort && user != kOwner) {
+    return Fail(Error{Errc::kPermission,
+                      context + "only root and the daemon's user may use a port below 1024",
+                      "choose a higher port"});
+  }
+  const auto holder = listeners_.find(channel);
+  if (holder == listeners_.end()) return binder_ ? binder_->bind(*port) : Result<void, Error>();
+  if (users_.at(holder->second.client) == user) return {};
+  return Fail(Error{Errc::kPortBusy, context + "it is in use by a program of another user",
+                    "stop that program, or choose another port"});
 }
 
-// Returns the port that a listener also publishes at the node's addresses. A user who could not
-// bind port 22 must not get its connections either, such as while sshd restarts.
-std::optional<std::uint16_t> StreamBroker::address_port(ClientId client,
-                                                        const std::string& channel) const {
-  const auto parsed = wire::PortChannel::parse(channel);
-  if (!parsed || parsed->port == 0 || channel != wire::port_channel(parsed->port))
-    return std::nullopt;
-  if (parsed->port < kFirstUnprivilegedPort && unprivileged_.contains(client)) return std::nullopt;
-  return parsed->port;
-}
-
-void StreamBroker::unsubscribe(ClientId client, const std::string& channel) {
+// Call after removing a listener.
+void StreamBroker::unsubscribe(const std::string& channel) {
   core_.streams().unsubscribe(channel);
-  if (const auto port = address_port(client, channel)) core_.streams().withdraw_by_address(*port);
+  const auto port = wire::published_port(channel);
+  if (port && binder_ && !listeners_.contains(channel)) binder_->release(*port);
+}
+
+std::optional<Error> StreamBroker::refusal(ClientId client, const std::string& channel) const {
+  for (const auto& [key, refused] : refusals_) {
+    if (key.client == client && refused.channel == channel) return refused.error;
+  }
+  return std::nullopt;
+}
+
+std::vector<Error> StreamBroker::refusals() const {
+  constexpr std::size_t kReportedMax = 8;  // any attached program can cause thousands
+  std::vector<Error> out;
+  for (auto it = refusals_.begin(); it != refusals_.end() && out.size() < kReportedMax; ++it)
+    out.push_back(it->second.error);
+  return out;
 }
 
 // --- Opening
 
 void StreamBroker::open(Instant now, ClientId client, const Call& call) {
-  const auto port = wire::PortChannel::parse(call.channel);
-  if (port && port->is_by_address()) {  // it would bypass this host's firewall
-    const Error error{Errc::kUsage, "channel " + call.channel + " is reserved", ""};
-    return notify_(client, Completed{call.call, error});
-  }
   std::set<Id> avoided;
   for (Reader r(*call.data); avoided.size() < kAvoidedListenersMax;) {
     const auto id = Id::parse(as_string_view(r.take(Id::kTextSize)));
@@ -99,39 +116,63 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
 }
 
 void StreamBroker::handle_incoming(const node::StreamIncoming& incoming) {
-  using Code = wire::StreamReset::Code;
-  const node::StreamId& id = incoming.id;
-  const auto chosen = choose_listener(incoming.channel);
-  if (!chosen) return core_.streams().reject(id, Code::kNotServed);
-  const Key listener = *chosen;
+  const auto port = wire::PortChannel::parse_exact(incoming.channel);
+  const std::string channel = port ? wire::port_channel(port->port) : incoming.channel;
+  std::vector<Key> candidates = listeners_on(channel);
+  if (candidates.empty())
+    return core_.streams().reject(incoming.id, wire::StreamReset::Code::kNotServed);
+  // Receivers of files are not interchangeable: a resumed transfer must find its partial file, so
+  // the earliest listener gets all streams.
+  if (channel == wire::kFilesChannel) candidates.resize(1);
+  if (core_.streams().accept(incoming.id)) assign(incoming.id, channel, std::move(candidates));
+}
+
+std::vector<StreamBroker::Key> StreamBroker::listeners_on(const std::string& channel) const {
+  std::vector<Key> out;
+  for (auto [it, end] = listeners_.equal_range(channel); it != end; ++it) out.push_back(it->second);
+  return out;
+}
+
+// The outcome of a stream is invisible here, so the programs take turns, and no time is needed.
+void StreamBroker::assign(const node::StreamId& id, const std::string& channel,
+                          std::vector<Key> candidates) {
+  std::vector<node::Selector<Key>::Candidate> members;
+  for (const Key& candidate : candidates) members.push_back({candidate});
+  const Key listener =
+      members[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, members)].member;
   const Key key{listener.client, ++next_id_};
-  if (entries_.contains(key)) return core_.streams().reject(id, Code::kRejected);
-  if (!core_.streams().accept(id)) return;
+  if (entries_.contains(key))
+    return core_.streams().release(id);  // a faulty client uses the number
   Entry& entry = add(key, id);
   entry.peer = identity_of(id.peer);
+  if (candidates.size() > 1 && wire::published_port(channel)) {
+    std::erase(candidates, listener);
+    entry.alternatives = std::move(candidates);
+    entry.channel = channel;
+  }
   notify_(key.client, StreamAccepted{key.number, listener.number, entry.peer});
   deliver(entry);
 }
 
-// The outcome of a stream is invisible here, so the programs take turns, and no time is needed.
-std::optional<StreamBroker::Key> StreamBroker::choose_listener(const std::string& requested) {
-  const auto port = wire::PortChannel::parse(requested);
-  const bool is_by_address = port && port->is_by_address();
-  const std::string channel = is_by_address ? wire::port_channel(port->port) : requested;
-  std::vector<node::Selector<Key>::Candidate> candidates;
-  for (auto [it, end] = listeners_.equal_range(channel); it != end; ++it) {
-    if (!is_by_address || address_port(it->second.client, channel))
-      candidates.push_back({it->second});
-  }
-  // Another user must not get a share of a port that root serves, perhaps with an allow list.
-  const auto is_other = [&](const auto& one) { return unprivileged_.contains(one.member.client); };
-  if (port && !std::ranges::all_of(candidates, is_other)) std::erase_if(candidates, is_other);
-  if (candidates.empty()) return std::nullopt;
-  // Receivers of files are not interchangeable: a resumed transfer must find its partial file, so
-  // the earliest listener gets all streams.
-  if (channel == wire::kFilesChannel) return candidates.front().member;
-  return candidates[selector_.choose({}, {node::KcpStreamKind::kStream, channel}, candidates)]
-      .member;
+// If the first write is a status that reports no server, gives the stream to another listener of
+// the port. Returns true if it has, which removes `entry`.
+bool StreamBroker::pass_on(Entry& entry, const StreamWrite& first_write) {
+  using wire::PortStatus;
+  std::vector<Key> candidates = std::exchange(entry.alternatives, {});
+  const std::vector<Key> current = listeners_on(entry.channel);
+  std::erase_if(candidates, [&](const Key& key) { return std::ranges::count(current, key) == 0; });
+  const auto status = static_cast<PortStatus>(Reader(*first_write.data).u8());
+  if (candidates.empty() ||
+      (status != PortStatus::kNoListener && status != PortStatus::kUnreachable))
+    return false;
+  const Entry declined = std::move(entry);
+  keys_.erase(declined.id);
+  entries_.erase(declined.key);
+  const std::size_t size = first_write.data->size();
+  notify_(declined.key.client, StreamStatus{declined.key.number, first_write.cost(), size, size});
+  notify_(declined.key.client, StreamRemoved{declined.key.number});
+  assign(declined.id, declined.channel, std::move(candidates));
+  return true;
 }
 
 // An application sees exactly what the access rules see.
@@ -164,6 +205,12 @@ StreamBroker::Entry& StreamBroker::add(const Key& key, const node::StreamId& id)
 bool StreamBroker::apply(ClientId client, const auto& command) {
   const auto it = entries_.find({client, command.stream});
   if (it == entries_.end() || it->second.is_closed) return true;
+  if constexpr (std::same_as<decltype(command), const StreamWrite&>) {
+    if (!it->second.alternatives.empty()) {
+      if (pass_on(it->second, command)) return true;
+      deliver(it->second);
+    }
+  }
   const bool is_valid = apply(it->second, command);
   if (it->second.is_done) remove(it->second);
   return is_valid;
@@ -179,18 +226,22 @@ bool StreamBroker::apply(ClientId client, const StreamListen& listen) {
   const Key key{client, listen.listener};
   const auto [first, last] = listeners_.equal_range(listen.channel);
   const auto it = std::find_if(first, last, [&](const auto& entry) { return entry.second == key; });
-  if (listen.is_active && it == last) {
-    if (!listener_quota_.has_capacity(client)) return false;
-    listener_quota_.add(client);
-    listeners_.emplace(listen.channel, key);
-    core_.streams().subscribe(listen.channel);
-    if (const auto port = address_port(client, listen.channel))
-      core_.streams().publish_by_address(*port);
-  } else if (!listen.is_active && it != last) {
+  if (listen.is_active == (it != last || refusals_.contains(key))) return true;
+  if (!listen.is_active) {
     listener_quota_.remove(client);
+    if (it == last) return refusals_.erase(key) > 0;
     listeners_.erase(it);
-    unsubscribe(client, listen.channel);
+    unsubscribe(listen.channel);
+    return true;
   }
+  if (!listener_quota_.has_capacity(client)) return false;
+  listener_quota_.add(client);
+  if (const auto claimed = claim_port(client, listen.channel); !claimed) {
+    refusals_.emplace(key, Refusal{listen.channel, claimed.error()});
+    return true;
+  }
+  listeners_.emplace(listen.channel, key);
+  core_.streams().subscribe(listen.channel);
   return true;
 }
 
@@ -275,6 +326,7 @@ void StreamBroker::deliver(Entry& entry) {
     return entry.delivered - entry.consumed < stream_window(buffered) ||
            (buffered < kStreamBufferBytesMax && core_.streams().is_terminated(entry.id));
   };
+  if (!entry.alternatives.empty()) return;
   update_identity(entry);
   while (!entry.is_end_delivered && has_window()) {
     auto chunk = core_.streams().take(entry.id);
@@ -333,11 +385,12 @@ void StreamBroker::remove(Entry& entry) {
 }
 
 void StreamBroker::disconnect(ClientId client) {
-  std::erase_if(listeners_, [&](const auto& entry) {
-    if (entry.second.client == client) unsubscribe(client, entry.first);
-    return entry.second.client == client;
-  });
-  unprivileged_.erase(client);
+  for (auto it = listeners_.begin(); it != listeners_.end();) {
+    const auto current = it++;
+    if (current->second.client == client) unsubscribe(listeners_.extract(current).key());
+  }
+  std::erase_if(refusals_, [&](const auto& entry) { return entry.first.client == client; });
+  users_.erase(client);
   listener_quota_.remove(client, listener_quota_.usage(client));
   for (auto it = opening_by_key_.lower_bound({Key{client, 0}, 0});
        it != opening_by_key_.end() && it->first.client == client;) {

@@ -9,6 +9,7 @@
 #include <list>
 #include <set>
 
+#include "api/broker/port_binder.h"
 #include "api/broker/protocol.h"
 #include "base/per_peer_quota.h"
 #include "node/core/events.h"
@@ -28,11 +29,15 @@ class StreamBroker {
   // Writes of all clients that the node has yet to accept. A further one fails its stream.
   static constexpr std::size_t kBacklogBytesMax = std::size_t{256} << 20;
 
-  // Only root and the node's own user may publish lower ports at the node's addresses.
+  // Only kOwner may publish lower ports.
   static constexpr std::uint16_t kFirstUnprivilegedPort = 1024;
-  enum class User : std::uint8_t { kOwner, kOther };
+  // A user id, except that root and the node's own user are both kOwner.
+  using User = std::uint32_t;
+  static constexpr User kOwner = 0;
 
-  StreamBroker(node::Node& core, Notify notify) : core_(core), notify_(std::move(notify)) {}
+  // `binder` is null for an embedded node.
+  StreamBroker(node::Node& core, PortBinder* binder, Notify notify)
+      : core_(core), binder_(binder), notify_(std::move(notify)) {}
 
   void connect(ClientId client, User user);
   void open(Instant now, ClientId client, const Call& call);
@@ -43,6 +48,10 @@ class StreamBroker {
   void disconnect(ClientId client);
   void handle(const node::Event& event);
   bool is_served(const std::string& channel) const { return listeners_.contains(channel); }
+  // Returns why the client's listener on a port gets no connections.
+  std::optional<Error> refusal(ClientId client, const std::string& channel) const;
+  // Likewise for all clients. A refused listener stays so until its client removes it.
+  std::vector<Error> refusals() const;
 
  private:
   struct Key {
@@ -50,10 +59,18 @@ class StreamBroker {
     std::uint64_t number = 0;
     friend auto operator<=>(const Key&, const Key&) = default;
   };
+  struct Refusal {
+    std::string channel;
+    Error error;
+  };
   struct Entry {
     Key key;
     node::StreamId id;
     PeerIdentity peer = {};  // as the client knows it; only for incoming streams
+    // The other listeners of a shared port that have not been tried. While there are any, the
+    // client gets no data until it has reported that its server accepts the connection.
+    std::vector<Key> alternatives = {};
+    std::string channel = {};  // set with `alternatives`
     std::list<StreamWrite> backlog = {};
     std::size_t backlog_offset = 0;  // into its first write
     std::size_t backlog_cost = 0;
@@ -76,9 +93,11 @@ class StreamBroker {
   std::optional<Key> take_open(std::uint64_t core_call);
   void handle_opened(const node::StreamOpened& opened);
   void handle_incoming(const node::StreamIncoming& incoming);
-  std::optional<Key> choose_listener(const std::string& channel);
-  std::optional<std::uint16_t> address_port(ClientId client, const std::string& channel) const;
-  void unsubscribe(ClientId client, const std::string& channel);
+  std::vector<Key> listeners_on(const std::string& channel) const;
+  void assign(const node::StreamId& id, const std::string& channel, std::vector<Key> candidates);
+  bool pass_on(Entry& entry, const StreamWrite& first_write);
+  Result<void, Error> claim_port(ClientId client, const std::string& channel);
+  void unsubscribe(const std::string& channel);
   Entry& add(const Key& key, const node::StreamId& id);
   Entry* find(const node::StreamId& id);
   bool consume(Entry& entry, std::uint64_t bytes_read);
@@ -90,10 +109,12 @@ class StreamBroker {
   void remove(Entry& entry);
 
   node::Node& core_;
+  PortBinder* const binder_;
   const Notify notify_;
   std::multimap<std::string, Key> listeners_;  // by channel
   node::Selector<Key> selector_;
-  std::set<ClientId> unprivileged_;
+  std::map<Key, Refusal> refusals_;  // they count as listeners in the quota
+  std::map<ClientId, User> users_;
   PerPeerQuota<ClientId> listener_quota_{{.total = SIZE_MAX, .per_owner = kSubscriptionsMax}};
   std::map<std::uint64_t, Key> opening_;  // by the core's call; bounded by the core
   std::set<std::pair<Key, std::uint64_t>> opening_by_key_;  // a faulty client may repeat a key

@@ -31,7 +31,8 @@ inline constexpr std::size_t kAvoidedListenersMax = 64;
 
 // --- Commands
 
-// Several listeners on a channel take turns; see StreamBroker::choose_listener().
+// Several listeners on a channel take turns; see StreamBroker::assign(). A listener on a port may
+// be refused, which Call::Kind::kSync reports.
 struct StreamListen {
   std::uint64_t listener = 0;
   std::string channel;

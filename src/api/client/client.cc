@@ -7,6 +7,7 @@
 #include "node/core/reserved_channels.h"
 #include "node/node.h"
 #include "node/routing/lookups.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::api {
 namespace {
@@ -183,6 +184,14 @@ Result<ByteVector, Error> Client::query(broker::Call call, const std::stop_token
   if (stop.stop_requested()) is_daemon_silent_ = true;
   if (slot->is_ready) return std::move(slot->result);
   return Fail(is_open ? executor_->explain(daemon_timeout_error()) : node_closed_error());
+}
+
+Result<void, Error> Client::confirm_published(std::uint16_t port) {
+  const auto synced = query({.channel = wire::port_channel(port)});
+  if (synced) return {};
+  const Errc code = synced.error().code;
+  if (code == Errc::kNotRunning || code == Errc::kTimeout || code == Errc::kUnreachable) return {};
+  return Fail(synced.error());
 }
 
 void Client::await_online(Instant deadline, ResultCallback<void> done, const CancelToken& token) {

@@ -56,6 +56,9 @@ class Client {
   // These return once the node has the subscription.
   Subscription subscribe(const broker::Topic& topic, Listener<Message>::Handler handler);
   Subscription listen(std::string_view channel, Listener<Stream>::Handler handler);
+  // Waits until the node has this client's listener on `port`. Errors: kPortBusy, kPermission. If
+  // the daemon is down, it reports a later refusal as a health problem instead.
+  Result<void, Error> confirm_published(std::uint16_t port);
   Subscription watch_events(WatchTable::Kind kind, Listener<WatchTable::Value>::Handler handler);
   Subscription watch_queries(std::string_view pattern, Listener<Request>::Handler handler);
   Subscription watch_values(const broker::Watch& watch, SharedHandler handler);

@@ -363,7 +363,9 @@ Result<ListeningSocket, Error> Node::listen(std::uint16_t port) {
   if (port == 0) return Fail(api::zero_port_error());
   Result<ListeningSocket, Error> out = Fail(api::node_closed_error());
   SocketTable::with(impl_.get(), [&](SocketTable& table) { out = table.listen(port); });
-  if (out) (void)impl_->client().query({});  // waits until the node has the subscription
+  if (!out) return out;
+  if (const auto published = impl_->client().confirm_published(port); !published)
+    return Fail(published.error());
   return out;
 }
 

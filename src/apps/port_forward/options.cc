@@ -60,11 +60,4 @@ api::PortService::Options serve_options(Node& node, std::ostream& log, const End
               }};
 }
 
-Subscription serve_port(Node& node, std::uint16_t port, io::EventLoop& loop,
-                        api::PortService& service) {
-  return node.on_stream(wire::port_channel(port), [&loop, &service](const Stream& stream) {
-    loop.post_unbounded([&service, stream] { service.accept(stream); });
-  });
-}
-
 }  // namespace ginnel::apps

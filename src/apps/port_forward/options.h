@@ -14,8 +14,5 @@ api::PortForwarder::Options forward_options(Node& node, std::ostream& log, const
 // An empty `allow` allows all peers.
 api::PortService::Options serve_options(Node& node, std::ostream& log, const Endpoint& to,
                                         std::vector<PeerSpec> allow);
-// Passes the port's streams to `service`, which runs on `loop`.
-Subscription serve_port(Node& node, std::uint16_t port, io::EventLoop& loop,
-                        api::PortService& service);
 
 }  // namespace ginnel::apps

@@ -173,7 +173,11 @@ Outcome run_serve(Context& context, const Arguments& arguments) {
                  "connections to port " + std::to_string(port));
   api::PortService service(*state.loop,
                            apps::serve_options(state.node, state.log, to, *std::move(allow)));
-  const auto streams = apps::serve_port(state.node, port, *state.loop, service);
+  const auto streams = state.node.on_stream(wire::port_channel(port), [&](const Stream& stream) {
+    state.loop->post_unbounded([&service, stream] { service.accept(stream); });
+  });
+  if (const auto published = state.client.confirm_published(port); !published)
+    return Fail(published.error());
   state.log << "serve: exposing " << to.text() << " to peers as port " << port << "\n"
             << std::flush;
   return state.run(context);

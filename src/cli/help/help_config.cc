@@ -24,11 +24,11 @@ constexpr std::array kKeyDescriptions = {
                    "connect directly. HOST may be a dynamic DNS name."},
     KeyDescription{"ports.serve",
                    "TCP ports to expose, like `ginnel serve`: \"PORT\" (on 127.0.0.1) or \"PORT to "
-                   "[ADDR:]PORT\". Without a TUN device, they also accept ordinary connections to "
-                   "the overlay address."},
+                   "[ADDR:]PORT\". With a TUN device, the daemon binds each on the overlay "
+                   "addresses once its target listens."},
     KeyDescription{"ports.forward",
                    "Local TCP ports to forward, like `ginnel forward`: \"[ADDR:]PORT to "
-                   "PEER:PORT\". The peer must serve the port."},
+                   "PEER:PORT\"."},
     KeyDescription{"proxy.listen",
                    "Loopback port or ADDR:PORT of a SOCKS5 and HTTP CONNECT proxy that reaches "
                    "members and accepted routes, or off. Every local user can use it."},

@@ -91,7 +91,7 @@ ApiRouter::ApiRouter(const ApiSources& sources)
       daemon_(sources.daemon),
       members_(engine_, event_lines_),
       cluster_(members_),
-      broker_(engine_.node()),
+      broker_(engine_.node(), &sources.ports),
       attach_(engine_.loop(), broker_),
       pings_(engine_),
       waits_(engine_, host_),

@@ -32,6 +32,7 @@ struct ApiSources {
   admin::AdminApi& admin;
   const OverlayDns& overlay_dns;
   tcp_switch::TcpSwitch& tcp_switch;
+  broker::PortBinder& ports;
   const TrafficRates& rates;
   const local_api::LineRing& event_lines;
   const local_api::LineRing& log_lines;
@@ -63,6 +64,9 @@ class ApiRouter {
                           const local_api::Responder& responder);
   void handle(const node::Event& event);
   std::size_t evictions() const { return attach_.evictions(); }
+
+  // Why attached programs have listeners that get no connections.
+  std::vector<Error> refused_listeners() const { return broker_.streams().refusals(); }
 
  private:
   using json = nlohmann::json;

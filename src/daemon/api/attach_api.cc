@@ -50,10 +50,9 @@ void AttachApi::adopt(io::Fd socket, uid_t uid, int version) {
       bytes_of("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ginnel\r\n"
                "Ginnel-Version: " +
                std::to_string(version) + "\r\n\r\n"));
-  using User = broker::StreamBroker::User;
   client->id = broker_.connect(
       [this, client](const broker::Notification& notification) { enqueue(*client, notification); },
-      uid == 0 || uid == ::geteuid() ? User::kOwner : User::kOther);
+      uid == ::geteuid() ? broker::StreamBroker::kOwner : uid);
   const auto watched =
       loop_.watch(client->socket.fd(), {.read = true}, [this, client](io::Ready ready) {
         if (ready.read && !receive(*client)) return drop(client);

@@ -29,6 +29,10 @@ class ControlSocket {
                       ApiRole role = ApiRole::kApplication);
   // Counts the clients and streamed lines that a limit has dropped.
   std::size_t drops() const;
+  // See ApiRouter.
+  std::vector<Error> refused_listeners() const {
+    return api_ ? api_->refused_listeners() : std::vector<Error>();
+  }
 
  private:
   Result<void, Error> listen();

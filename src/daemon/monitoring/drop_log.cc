@@ -56,7 +56,7 @@ constexpr std::pair<std::string_view, std::string_view> kDropTexts[] = {
     {"not_forwarded", "this host forwards only to and from the tunnel"},
     {"gateway_unsupported", "the userspace stack takes only unfragmented TCP, UDP and ping"},
     {"gateway_bad_segment", "the TCP segment does not fit its connection"},
-    {"gateway_limit", "the proxy or userspace stack had too many connections"},
+    {"gateway_limit", "the daemon carried too many TCP connections"},
     {"gateway_queue_full", "the userspace stack did not keep up"},
     {"gateway_restart", "the userspace stack failed and reset its connections"},
     {"gateway_quarantined", "its sender recently made the userspace stack fail"},

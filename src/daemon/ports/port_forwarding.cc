@@ -27,10 +27,10 @@ PortForwarding::~PortForwarding() {
   thread_.join();
 }
 
-void PortForwarding::configure(Settings settings) {
-  loop_->post_unbounded([this, latest = std::move(settings)] {
+void PortForwarding::configure(Forwards forwards) {
+  loop_->post_unbounded([this, latest = std::move(forwards)] {
     for (auto& [forward, forwarder] : forwarders_) forwarder.stop_listening();
-    settings_ = latest;
+    forwards_ = latest;
     apply();
   });
 }
@@ -41,29 +41,17 @@ void PortForwarding::apply() {
   if (!node_) {
     auto client = api::DaemonClient::attach(socket_, Loop::kManaged, /*linger=*/0s);
     if (!client) {
-      spdlog::error("cannot start [ports]: {} [{}]", client.error().text,
+      spdlog::error("cannot start ports.forward: {} [{}]", client.error().text,
                     code_name(client.error().code));
       return loop_->set(retry_, io::now() + kAttachRetryDelay);
     }
     client_ = &(*client)->client();
     node_ = Node(*std::move(client));
   }
-  std::erase_if(subscriptions_, [&](const auto& entry) {
-    return std::ranges::count(settings_.served, entry.first) == 0;
-  });
-  for (const ServedPort& port : settings_.served) {
-    if (!subscriptions_.contains(port)) serve(port);
-  }
-  for (const auto& [forward, listener] : settings_.forwards) {
+  for (const auto& [forward, listener] : forwards_) {
     const auto options = apps::forward_options(*node_, log_, {forward.peer, forward.port});
     forwarders_.try_emplace(forward, *loop_, *client_, options).first->second.listen(listener);
   }
-}
-
-void PortForwarding::serve(const ServedPort& port) {
-  const auto options = apps::serve_options(*node_, log_, port.second, {});
-  api::PortService& service = services_.try_emplace(port, *loop_, options).first->second;
-  subscriptions_.emplace(port, apps::serve_port(*node_, port.first, *loop_, service));
 }
 
 }  // namespace ginnel::daemon

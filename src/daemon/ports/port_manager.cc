@@ -15,7 +15,7 @@ PortManager::~PortManager() = default;
 void PortManager::update(const config::Config& config, const std::vector<Address>& addresses) {
   problems_.clear();
   release_unused_ports(config);
-  tcp_switch::TcpSwitch::Settings settings{.addresses = addresses, .served = config.ports.serve};
+  tcp_switch::TcpSwitch::Settings settings{.addresses = addresses};
   if (config.proxy.listen) settings.proxy = listen("proxy.listen", *config.proxy.listen);
   tcp_switch_.configure(std::move(settings));
   update_forwarding(config.ports);
@@ -35,17 +35,17 @@ void PortManager::release_unused_ports(const config::Config& config) {
 
 void PortManager::update_forwarding(const config::Config::Ports& ports) {
   if (!forwarding_) {
-    if (ports.serve.empty() && ports.forward.empty()) return;
+    if (ports.forward.empty()) return;
     auto loop = io::EventLoop::make();
-    if (!loop) return report("[ports]", loop.error());
+    if (!loop) return report("ports.forward", loop.error());
     forwarding_ = std::make_unique<PortForwarding>(*std::move(loop), socket_);
   }
-  PortForwarding::Settings settings{.served = ports.serve};
+  PortForwarding::Forwards forwards;
   for (const config::PortForward& forward : ports.forward) {
     if (auto listener = listen("ports.forward", forward.local))
-      settings.forwards[forward] = std::move(listener);
+      forwards[forward] = std::move(listener);
   }
-  forwarding_->configure(std::move(settings));
+  forwarding_->configure(std::move(forwards));
 }
 
 std::shared_ptr<io::TcpListener> PortManager::listen(const std::string& key,

@@ -1,5 +1,5 @@
-// Applies [ports] and [proxy]: binds their listening sockets, and passes them to the threads that
-// serve them. Event loop thread only.
+// Applies ports.forward and [proxy]: binds their listening sockets, and passes them to the threads
+// that serve them. Event loop thread only.
 #pragma once
 #include <filesystem>
 #include <map>
@@ -32,7 +32,7 @@ class PortManager {
   const std::filesystem::path socket_;
   // Shared with the serving threads.
   std::map<Endpoint, std::shared_ptr<io::TcpListener>> listeners_;
-  std::unique_ptr<PortForwarding> forwarding_;  // null until [ports] has an entry
+  std::unique_ptr<PortForwarding> forwarding_;  // null until ports.forward has an entry
   std::vector<Error> problems_;
 };
 

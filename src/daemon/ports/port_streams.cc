@@ -3,10 +3,8 @@
 #include <cerrno>
 
 #include "base/internet.h"
-#include "daemon/tcp_switch/connection_count.h"
 #include "io/clock.h"
 #include "node/node.h"
-#include "proto/wire/port_stream.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -15,23 +13,14 @@ using tcp_switch::StreamPipe;
 using Status = tcp_switch::Connection::Status;
 using wire::PortStatus;
 
-Address address_of(const node::PeerRecord& node, bool is_v4) {
-  const auto found = std::ranges::find(node.addresses, is_v4, &Address::is_v4);
-  return found == node.addresses.end() ? Address() : *found;
-}
-
-PortStatus status_of(const Result<void, Error>& outcome) {
+PortStatus status_of(const Result<void, Error>& outcome, bool is_published) {
   if (outcome) return PortStatus::kConnected;
   switch (outcome.error().code) {
-    case Errc::kRefused: return PortStatus::kNotServed;
+    case Errc::kRefused: return is_published ? PortStatus::kNoListener : PortStatus::kNotServed;
     case Errc::kDenied: return PortStatus::kNotAllowed;
     case Errc::kLimit: return PortStatus::kTooMany;
     default: return PortStatus::kUnreachable;
   }
-}
-
-std::string format_status(const Result<void, Error>& outcome) {
-  return {static_cast<char>(status_of(outcome))};
 }
 
 int errno_of(PortStatus status) {
@@ -40,7 +29,7 @@ int errno_of(PortStatus status) {
     case PortStatus::kNoListener:
     case PortStatus::kNotServed: return ECONNREFUSED;
     case PortStatus::kNotAllowed: return EACCES;
-    case PortStatus::kTooMany: return tcp_switch::kNoStream;
+    case PortStatus::kTooMany: return ENOBUFS;
     case PortStatus::kUnreachable: break;
   }
   return EHOSTUNREACH;
@@ -51,7 +40,10 @@ int errno_of(const Error& open_error) {
     case Errc::kDenied: return EACCES;
     case Errc::kNotServed: return ECONNREFUSED;
     case Errc::kTimeout: return ETIMEDOUT;
-    default: return tcp_switch::kNoStream;
+    case Errc::kRefused:
+    case Errc::kLimit:
+    case Errc::kWouldBlock: return ENOBUFS;
+    default: return EHOSTUNREACH;
   }
 }
 
@@ -63,50 +55,42 @@ int errno_of_reset(const Error& error) {
 
 }  // namespace
 
-PortStreams::PortStreams(runtime::Engine& engine,
-                         const std::unique_ptr<tcp_switch::TcpSwitch>& tcp_switch,
-                         bool is_userspace)
+PortStreams::PortStreams(runtime::Engine& engine, tcp_switch::TcpSwitch& tcp_switch,
+                         const PublishedPorts& ports, bool is_userspace)
     : engine_(engine),
       tcp_switch_(tcp_switch),
+      ports_(ports),
       is_userspace_(is_userspace),
       streams_(engine.node().streams()) {
-  using HostStack = node::Streams::HostStack;
-  streams_.set_host_stack(is_userspace ? HostStack::kUserspace : HostStack::kKernel);
-}
-
-std::optional<Id> PortStreams::node_at(const Address& address) const {
-  const node::PeerRecord& self = engine_.node().self();
-  if (std::ranges::count(self.addresses, address) > 0) return self.id;
-  const node::Peer* const peer = engine_.node().directory().find_address(address);
-  return peer ? std::optional(peer->record.id) : std::nullopt;
+  if (!is_userspace) streams_.serve_host_ports();
 }
 
 // A certificate can contain an address that another node holds.
-bool PortStreams::owns_addresses(const Entry& entry) const {
-  const std::vector<Address>& own = engine_.node().self().addresses;
-  const node::Peer* const holder = engine_.node().directory().find_address(entry.peer_address);
-  return holder && holder->record.id == entry.peer &&
-         std::ranges::count(own, entry.own_address) > 0 &&
-         std::ranges::count(own, entry.peer_address) == 0;
+std::vector<Address> PortStreams::addresses_of(const Id& peer, wire::PortChannel::Via via) const {
+  using Via = wire::PortChannel::Via;
+  const node::Peer* const found = engine_.node().directory().find(peer);
+  std::vector<Address> out = found ? found->record.addresses : std::vector<Address>();
+  std::erase_if(out, [&](const Address& address) {
+    const bool is_other_family = via == (address.is_v4() ? Via::kIpv6 : Via::kIpv4);
+    return is_other_family || member_at(engine_.node(), address) != peer;
+  });
+  return out;
+}
+
+bool PortStreams::has_lost_address(const Id& peer, const Entry& entry) const {
+  return std::ranges::any_of(entry.peer_addresses, [&](const Address& address) {
+    return member_at(engine_.node(), address).value_or(peer) != peer;
+  });
 }
 
 void PortStreams::open(const Endpoint& to, std::shared_ptr<StreamPipe> pipe) {
   const node::Peer* const peer = engine_.node().directory().find_address(to.address);
-  // With a TUN device, packets are no alternative, and the TCP switch has its own limit.
-  const bool is_counted = is_userspace_;
   // Only the packet filter knows that an exit node's resolver needs no rule.
-  if (!peer || (is_counted && (to.port == kOverlayDnsPort ||
-                               !has_capacity(Pool::kPeers, peer->record.id, to.port))))
+  if (!peer || (is_userspace_ && to.port == kOverlayDnsPort))
     return pipe->fail(tcp_switch::kNoStream);
   const Id id = peer->record.id;
   const std::uint64_t call = engine_.next_call_id();
-  opening_[call] = {std::move(pipe),
-                    id,
-                    address_of(engine_.node().self(), to.address.is_v4()),
-                    to.address,
-                    is_counted ? Pool::kPeers : Pool::kNone,
-                    id,
-                    to.port};
+  opening_[call] = {std::move(pipe), {to.address}};
   streams_.open(io::now(), call, id.text(), wire::PortChannel::to_address(to).text(),
                 tcp_switch::Dialer::kAttemptTimeout);
   opening_.at(call).pipe->control.waker = [this, call] { offer_early_data(call); };
@@ -129,18 +113,14 @@ void PortStreams::offer_early_data(std::uint64_t call) {
 // The TCP switch limits the number of these streams, since each has one of its sessions.
 void PortStreams::open_published(const Address& source, const Endpoint& to,
                                  std::shared_ptr<StreamPipe> pipe) {
-  const auto caller = node_at(source);
+  const auto caller = member_at(engine_.node(), source);
   if (!caller) return pipe->fail(ECONNREFUSED);
-  const auto id = streams_.open_published(*caller, to);
+  const auto id = streams_.open_published(*caller, to.port);
   if (!id) return pipe->fail(errno_of(id.error()));
-  add(*id, {std::move(pipe), *caller});
+  add(*id, {std::move(pipe)});
 }
 
 bool PortStreams::handle(const node::Event& event) {
-  if (std::holds_alternative<node::PortsChanged>(event)) {
-    tcp_switch_->set_published(streams_.take_address_ports());
-    return true;
-  }
   if (const auto* readable = std::get_if<node::StreamReadable>(&event))
     return advance(readable->id);
   if (const auto* writable = std::get_if<node::StreamWritable>(&event))
@@ -163,63 +143,31 @@ bool PortStreams::handle_opened(const node::StreamOpened& opened) {
   return true;
 }
 
-// Leaves the streams for published ports to the broker.
+// Leaves the streams for the ports of programs to the broker.
 bool PortStreams::handle_incoming(const node::StreamIncoming& incoming) {
-  const auto channel = wire::PortChannel::parse(incoming.channel);
-  const node::StreamId& id = incoming.id;
+  const auto channel = wire::PortChannel::parse_exact(incoming.channel);
   if (!channel) return false;
-  if (incoming.host) {
-    connect_for_program(id, *incoming.host, channel->port);
-    return true;
-  }
-  if (id.is_local || !channel->is_by_address()) return false;
-  if (is_userspace_ && !engine_.config().ports.serve.contains(channel->port)) return false;
+  const bool is_served = ports_.is_served(channel->port);
+  if (!is_served && (is_userspace_ || streams_.is_published(channel->port))) return false;
 
-  const bool is_v4 = channel->via == wire::PortChannel::Via::kIpv4;
-  const node::Peer* const peer = engine_.node().directory().find(id.peer);
-  Entry entry{{},
-              id.peer,
-              address_of(engine_.node().self(), is_v4),
-              peer ? address_of(peer->record, is_v4) : Address()};
-  if (!owns_addresses(entry) || !has_capacity(Pool::kPeers, id.peer, channel->port)) {
-    engine_.node().count_drop(owns_addresses(entry) ? node::DropReason::kTableFull
-                                                    : node::DropReason::kNoRoute);
-    streams_.reject(id, wire::StreamReset::Code::kRejected);
-  } else if (streams_.accept(id)) {
-    entry.pool = Pool::kPeers;
-    entry.remote = id.peer;
-    entry.port = channel->port;
-    entry.pipe = tcp_switch_->accept_stream(
-        {entry.own_address.text(), channel->port, entry.peer_address}, format_status);
-    add(id, std::move(entry));
-  }
-  return true;
-}
-
-// The program gets the same connection as from `ginnel nc`, which its role also permits.
-void PortStreams::connect_for_program(const node::StreamId& id, const Id& host,
-                                      std::uint16_t port) {
-  if (!has_capacity(Pool::kPrograms, host, port))
-    return streams_.reject(id, wire::StreamReset::Code::kRejected);
-  add(id, {.pipe = tcp_switch_->accept_stream({host.text(), port}, format_status),
-           .peer = id.peer,
-           .pool = Pool::kPrograms,
-           .remote = host,
-           .port = port});
-}
-
-bool PortStreams::has_capacity(Pool pool, const Id& remote, std::uint16_t port) const {
-  tcp_switch::ConnectionCount count;
-  const auto count_entries = [&](const auto& entries) {
-    for (const auto& [key, entry] : entries) {
-      if (entry.pool == pool) count.add(entry.remote == remote, entry.port == port);
+  const node::StreamId& id = incoming.id;
+  const node::PeerRecord& self = engine_.node().self();
+  tcp_switch::Target target{self.id.text(), channel->port};
+  // Without sources, the connection comes from this host, which only this node's own may.
+  if (id.peer != self.id) {
+    target.sources = addresses_of(id.peer, channel->via);
+    if (target.sources.empty()) {
+      engine_.node().count_drop(node::DropReason::kNoRoute);
+      streams_.reject(id, wire::StreamReset::Code::kRejected);
+      return true;
     }
+  }
+  if (!streams_.accept(id)) return true;
+  const auto format = [is_served](const Result<void, Error>& outcome) {
+    return std::string{static_cast<char>(status_of(outcome, is_served))};
   };
-  count_entries(opening_);
-  count_entries(entries_);
-  constexpr std::size_t kProgramsMax = tcp_switch::TcpSwitch::kOutboundMax;
-  return pool == Pool::kPrograms ? count.admits(kProgramsMax, kProgramsMax)
-                                 : count.admits(kStreamsMax, kStreamsPerPeerMax);
+  add(id, {tcp_switch_.accept_stream(target, format), target.sources});
+  return true;
 }
 
 void PortStreams::add(const node::StreamId& id, Entry entry) {
@@ -233,7 +181,7 @@ bool PortStreams::advance(const node::StreamId& id) {
   const auto found = entries_.find(id);
   if (found == entries_.end()) return false;
   Entry& entry = found->second;
-  if (!id.is_local && !owns_addresses(entry)) streams_.reset(id);
+  if (has_lost_address(id.peer, entry)) streams_.reset(id);
   const bool is_done = entry.pipe->with_state([&](State& state) {
     if (state.is_abandoned) {
       streams_.stop_reading(id);

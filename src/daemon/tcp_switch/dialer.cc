@@ -1,5 +1,6 @@
 #include "daemon/tcp_switch/dialer.h"
 
+#include <algorithm>
 #include <cerrno>
 
 #include "base/printable.h"
@@ -23,6 +24,8 @@ std::optional<Dialer::Outcome> Dialer::advance(Instant now) {
   if (!*name_ || !resolve(now, **name_)) return std::nullopt;
   if (const auto& error = (*name_)->error) return Outcome(Fail(*error));
   std::vector<Address>& addresses = (*name_)->addresses;
+  if (!target_.sources.empty())
+    std::erase_if(addresses, [&](const Address& address) { return !source_for(address); });
   if (addresses.size() > kAddressesMax) addresses.resize(kAddressesMax);
   for (; !addresses.empty(); addresses.erase(addresses.begin())) {
     const int reason = attempt(now, {addresses.front(), target_.port});
@@ -65,24 +68,25 @@ bool Dialer::resolve(Instant now, NameInfo& name) {
 int Dialer::attempt(Instant now, const Endpoint& to) {
   if (!connection_) {
     deadline_ = now + kAttemptTimeout;
-    was_refused_ = false;
-    const int reason = adopt(target_.source ? overlay_.dial_as(*target_.source, to)
-                                            : overlay_.dial_preferring_stream(to));
+    const int reason =
+        adopt(target_.sources.empty() ? overlay_.dial_preferring_stream(to)
+                                      : overlay_.dial_as(*source_for(to.address), to));
     if (reason != 0) return reason;
   }
   if (connection_->is_connecting()) return now < *deadline_ ? EINPROGRESS : ETIMEDOUT;
   // A peer's connection must not come from a kernel socket, which would bypass the firewall.
-  if (!target_.source && !was_refused_ && connection_->error() == kNoStream) {
+  if (target_.sources.empty() && connection_->error() == kNoStream) {
     const int reason = adopt(overlay_.dial(to));
-    return reason != 0 ? reason : attempt(now, to);
-  }
-  if (connection_->error() == ECONNREFUSED && !std::exchange(was_refused_, true)) {
-    const int reason = adopt(overlay_.dial_after_refusal(target_.source, to));
     return reason != 0 ? reason : attempt(now, to);
   }
   // These errors follow a successful handshake, so there may be data to deliver.
   const int reason = connection_->error();
   return reason == ECONNRESET || reason == EPIPE ? 0 : reason;
+}
+
+std::optional<Address> Dialer::source_for(const Address& to) const {
+  const auto found = std::ranges::find(target_.sources, to.is_v4(), &Address::is_v4);
+  return found == target_.sources.end() ? std::nullopt : std::optional(*found);
 }
 
 int Dialer::adopt(DialResult dialed) {
@@ -98,10 +102,7 @@ Error Dialer::connect_error(int reason) const {
       "cannot connect to " + host + " port " + std::to_string(target_.port) + ": ";
   if (reason == EACCES)
     return {Errc::kDenied, context + "denied by an access rule", "ginnel why " + host};
-  // If the stack has failed, kLimit tells the peer to use packets instead of its stream.
-  if (reason == kNoStream) reason = ENOBUFS;  // a published port has too many connections
-  if (reason == ENOBUFS || (reason == ECONNABORTED && target_.source))
-    return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
+  if (reason == ENOBUFS) return {Errc::kLimit, context + io::errno_text(reason), "try again later"};
   if (reason == ECONNREFUSED) {
     return {Errc::kRefused, context + io::errno_text(reason),
             "start the server; a node without a TUN device must also list the port in ports.serve"};

@@ -3,7 +3,6 @@
 //  1. Look the name up in the network's own names.
 //  2. If that yields resolvers instead of addresses, query them in turn, through the tunnel.
 //  3. Try the addresses in turn, each over a Ginnel stream if possible, and otherwise with packets.
-//  4. If this node's own host refuses the connection, try its published port.
 #pragma once
 #include <cerrno>
 
@@ -33,10 +32,6 @@ class Overlay {
   virtual DialResult dial_preferring_stream(const Endpoint& to) = 0;
   /// Connects to this node as if the peer at `source` had sent packets through the tunnel.
   virtual DialResult dial_as(const Address& source, const Endpoint& to) = 0;
-  /// Called when `to` has refused a connection from `source`, or else from a local client. Fails
-  /// with ECONNREFUSED unless a published port of this node can take its place.
-  virtual DialResult dial_after_refusal(const std::optional<Address>& source,
-                                        const Endpoint& to) = 0;
 
  protected:
   ~Overlay() = default;
@@ -60,6 +55,7 @@ class Dialer {
  private:
   bool resolve(Instant now, NameInfo& name);
   int attempt(Instant now, const Endpoint& to);
+  std::optional<Address> source_for(const Address& to) const;
   int adopt(DialResult dialed);
   Error connect_error(int reason) const;
 
@@ -69,7 +65,6 @@ class Dialer {
   // The candidates that remain. Shared with the lookup, which may outlive this object.
   std::shared_ptr<std::optional<NameInfo>> name_ = std::make_shared<std::optional<NameInfo>>();
   std::unique_ptr<Connection> connection_;  // of the current attempt
-  bool was_refused_ = false;                // likewise
   std::optional<DnsLookup> lookup_;
   std::optional<Instant> deadline_;
   std::optional<Error> error_;  // of the first failed attempt

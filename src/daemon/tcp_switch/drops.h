@@ -16,12 +16,11 @@ enum class Drop : std::uint8_t {
   kStackRestart,  ///< All of lwIP's connections, when its process fails.
   kQuarantined,   ///< A packet of a peer that has caused a restart.
   kProxyRequest,  ///< An invalid or unsupported request to the proxy.
-  kNotMember,     ///< A connection to a published port from an address without an Id.
 };
 
 class DropCounters {
  public:
-  static constexpr std::size_t kReasons = static_cast<std::size_t>(Drop::kNotMember) + 1;
+  static constexpr std::size_t kReasons = static_cast<std::size_t>(Drop::kProxyRequest) + 1;
 
   void count(Drop reason, std::uint64_t n = 1) { counts_[static_cast<std::size_t>(reason)] += n; }
   /// Returns a counter and clears it.
@@ -37,7 +36,7 @@ class DropCounters {
  private:
   static constexpr std::array<std::string_view, kReasons> kNames{
       "gateway_unsupported", "gateway_bad_segment", "gateway_limit", "gateway_queue_full",
-      "gateway_restart",     "gateway_quarantined", "proxy_request", "port_not_member"};
+      "gateway_restart",     "gateway_quarantined", "proxy_request"};
   std::array<std::atomic<std::uint64_t>, kReasons> counts_{};
 };
 

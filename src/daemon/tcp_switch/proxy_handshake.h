@@ -14,7 +14,7 @@ namespace ginnel::tcp_switch {
 struct Target {
   std::string host;  ///< A name or an address.
   std::uint16_t port = 0;
-  std::optional<Address> source{};  ///< Set if the client is a peer.
+  std::vector<Address> sources{};  ///< If the client is a peer, its address in each family.
   friend bool operator==(const Target&, const Target&) = default;
 };
 

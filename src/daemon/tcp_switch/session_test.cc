@@ -54,9 +54,6 @@ class SessionTest : public ::testing::Test, protected Overlay {
   }
   DialResult dial_preferring_stream(const Endpoint& to) override { return dial(to); }
   DialResult dial_as(const Address&, const Endpoint&) override { return Fail(EINVAL); }
-  DialResult dial_after_refusal(const std::optional<Address>&, const Endpoint&) override {
-    return Fail(ECONNREFUSED);
-  }
   bool advance(Nanoseconds time = 0s) { return session.advance(now = now + time); }
   FakeSocket& establish() {
     advance();

@@ -141,13 +141,10 @@ bool StackDriver::handle_message(const LinkMessage& message, ConstBytes payload)
       stack_.set_listening_ports(ports);
       return true;
     }
-    case kLimits: {
-      const ConnectionLimits limits{.inbound = static_cast<std::size_t>(message.id),
-                                    .from_host = static_cast<std::size_t>(message.value)};
-      stack_.set_limits(limits);
-      link_.set_limits(limits);
+    case kLimit:
+      stack_.set_limit(static_cast<std::size_t>(message.value));
+      link_.set_limit(static_cast<std::size_t>(message.value));
       return true;
-    }
     case kQuarantine: stack_.quarantine(message.address, Nanoseconds(message.value)); return true;
     case kDial: add_entry(message, stack_.dial(message.address, message.flow)); return true;
     case kAccept:

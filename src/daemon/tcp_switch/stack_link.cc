@@ -10,7 +10,7 @@ namespace {
 
 // After this many, other descriptors get their turn.
 constexpr int kMessagesPerTurn = 64;
-// Room in the backlog for control messages, and for the connections that other limits cover.
+// Room in the backlog for control messages, and for the connections that are about to be refused.
 constexpr std::size_t kSpareWindows = 512;
 
 // Callers act on the reason, so only those that a TcpStack reports are passed on.
@@ -52,7 +52,7 @@ void StackLink::send(const LinkMessage& message, ConstBytes payload) {
   dataplane::copy_bytes(header, queued);
   dataplane::copy_bytes(payload, Bytes(queued).subspan(header.size()));
   backlog_bytes_ += queued.size();
-  const std::size_t windows = limits_.inbound + limits_.from_host + kSpareWindows;
+  const std::size_t windows = limit_ + kSpareWindows;
   if (backlog_bytes_ > windows * kWindowBytes) has_failed_ = true;
 }
 

@@ -2,7 +2,7 @@
 // SOCK_SEQPACKET socket. Both ends use this class. It never blocks, and does not trust the other
 // end. Not thread-safe.
 #pragma once
-#include "daemon/tcp_switch/connection_limits.h"
+#include "daemon/tcp_switch/connection_limit.h"
 #include "daemon/tcp_switch/packet_filter.h"
 #include "daemon/tcp_switch/stream_pipe.h"
 
@@ -20,7 +20,7 @@ struct LinkMessage {
     // To the stack:
     kAddresses,   ///< The payload lists this node's addresses.
     kPorts,       ///< The payload lists the served ports.
-    kLimits,      ///< The ConnectionLimits are `id` inbound and `value` from the host.
+    kLimit,       ///< The connection_limit() is `value`.
     kQuarantine,  ///< Ignore `address` for `value` nanoseconds.
     kDial,        ///< Open `flow` from `address`, as the even `id`.
     kAccept,      ///< Accept `flow` at `address`, whose SYN is the payload.
@@ -54,7 +54,7 @@ class StackLink {
   /// `socket` must be non-blocking. Until this call, messages are queued.
   void attach(io::Fd socket);
   /// The link fails if more messages wait for the socket than these connections can have sent.
-  void set_limits(const ConnectionLimits& limits) { limits_ = limits; }
+  void set_limit(std::size_t connections) { limit_ = connections; }
   /// Returns to the initial state. All connections fail with ECONNABORTED.
   void reset();
   /// Returns null if `id` is in use. The connection must not outlive the link.
@@ -77,7 +77,7 @@ class StackLink {
   bool dispatch(ConstBytes bytes, const Handler& handler);
 
   io::Fd socket_;
-  ConnectionLimits limits_;
+  std::size_t limit_ = kConnectionLimitMin;
   std::map<std::uint64_t, LinkConnection*> connections_;  // those that have not failed
   std::deque<ByteVector> backlog_;
   std::size_t backlog_bytes_ = 0;

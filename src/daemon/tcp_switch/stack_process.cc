@@ -7,7 +7,6 @@
 
 #include "base/printable.h"
 #include "base/writer.h"
-#include "daemon/tcp_switch/connection_count.h"
 #include "daemon/tcp_switch/stack_driver.h"
 #include "io/clock.h"
 #include "io/entropy.h"
@@ -27,13 +26,11 @@ constexpr int kStopTimeoutMs = 250;
 constexpr std::size_t kLoggedOutputBytesMax = 2048;
 constexpr int kDiscardedPacketsMax = 4096;
 
-constexpr std::size_t flows_per_peer(const ConnectionLimits& limits) {
-  return limits.inbound_per_peer() + limits.from_host_per_peer() + ConnectionCount::kReserve +
-         StackProcess::kEndedFlowsPerPeerMax;
+constexpr std::size_t flows_per_peer(std::size_t connection_limit) {
+  return connection_limit + StackProcess::kEndedFlowsPerPeerMax;
 }
 
-constexpr ConnectionLimits kLargestLimits = ConnectionLimits::derive(UINT64_MAX, SIZE_MAX);
-static_assert(3 * flows_per_peer(kLargestLimits) < StackProcess::kFlowsMax,
+static_assert(3 * flows_per_peer(kConnectionLimitMax) < StackProcess::kFlowsMax,
               "a peer's two addresses must leave a full share to the others");
 
 auto& count_of(auto& counts, const Flow& flow) {
@@ -65,7 +62,7 @@ StackProcess::StackProcess(io::EventLoop& loop, DropCounters& drops, Options opt
       packets_(std::move(packets)),
       first_port_(options_.mode == TcpStack::Mode::kHost ? kFirstEphemeralPort
                                                          : kFirstTransparentPort),
-      flow_quota_({.total = kFlowsMax, .per_owner = flows_per_peer(options_.limits)}) {}
+      flow_quota_({.total = kFlowsMax, .per_owner = flows_per_peer(options_.connection_limit)}) {}
 
 StackProcess::~StackProcess() {
   stop();
@@ -142,9 +139,8 @@ void StackProcess::schedule_start() {
   is_needed_ = true;
   loop_.unwatch(packets_.first->fd());
   loop_.set(start_, std::max(now, kStartRate.next_allowed(starts_full_at_)));
-  link_.set_limits(limits());
-  link_.send(
-      {.type = LinkMessage::Type::kLimits, .id = limits().inbound, .value = limits().from_host});
+  link_.set_limit(connection_limit());
+  link_.send({.type = LinkMessage::Type::kLimit, .value = connection_limit()});
   std::erase_if(quarantined_, [&](const auto& entry) { return entry.second <= now; });
   for (const auto& [peer, end] : quarantined_) {
     const auto remaining = static_cast<std::uint64_t>((end - now).count());

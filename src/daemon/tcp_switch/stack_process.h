@@ -24,14 +24,14 @@ class StackProcess {
   /// Beyond this, dial() fails and inbound connections are reset.
   static constexpr std::size_t kFlowsMax = 16'000;
   /// The stack reports ended and refused flows only at a tick. One peer may therefore have this
-  /// many flows beyond its ConnectionLimits, after which its SYNs are dropped.
+  /// many flows beyond the connection limit, after which its SYNs are dropped.
   static constexpr std::size_t kEndedFlowsPerPeerMax = 1024;
 
   enum class Role : std::uint8_t { kClient, kServer };
 
   struct Options {
     TcpStack::Mode mode;
-    ConnectionLimits limits{};
+    std::size_t connection_limit = kConnectionLimitMin;
     std::function<void(const BoundFlow&, std::unique_ptr<Connection>)> on_accepted;
     /// The last chance to read a flow's packets from device() while role_in() finds it.
     std::function<void()> before_flow_ends;
@@ -54,7 +54,7 @@ class StackProcess {
   /// Call at the end of each loop iteration. May wake connections.
   void flush();
 
-  const ConnectionLimits& limits() const { return options_.limits; }
+  std::size_t connection_limit() const { return options_.connection_limit; }
   /// Exchanges packets with the stack, across restarts. Thread-safe.
   const io::Tun& device() const { return *packets_.second; }
   /// Whether any connection is open. Thread-safe.

@@ -11,7 +11,6 @@
 #include "daemon/tcp_switch/stack_driver.h"
 #include "daemon/tcp_switch/testing/stack_peer.h"
 #include "daemon/tcp_switch/tun_bridge.h"
-#include "dataplane/icmp.h"
 #include "io/clock.h"
 
 namespace ginnel::tcp_switch::testing {
@@ -183,37 +182,6 @@ TEST_F(StackProcessTest, OnePeerCannotFillTheFlowTable) {
   // The refused flows end, although nothing reads the packets of the others.
   EXPECT_TRUE(
       run_until([&] { return accepts({kPeerAddress, 60000}, {kOwnAddress, kServedPort}); }));
-}
-
-TEST_F(StackProcessTest, BridgeRemembersNewEmbeddedNodesWhenItsTableIsFull) {
-  const io::Tun::Pair tun = *io::Tun::open_socket_pair();
-  TunBridge bridge(*stack, *tun.first, drops, {.on_use_stream = [](const ByteVector&) {}});
-  bridge.configure({kOwnAddress}, {});
-  const auto syn_to = [](const Address& node) {
-    return Segment{.from = {kOwnAddress, kSourcePort}, .to = {node, 80}, .flags = kSyn}.packet();
-  };
-  const auto takes_repeated_syn = [&](const Address& node) {
-    const ByteVector read = dataplane::testing::as_plain_tun_read(syn_to(node));
-    return !bridge.divert(read) && bridge.divert(read);
-  };
-  const auto send_marker = [&](const Address& node) {
-    const ByteVector syn = syn_to(node);
-    dataplane::IcmpErrorGenerator icmp;
-    const ConstBytes error = icmp.use_stream(syn, *dataplane::IpPacket::parse(syn));
-    constexpr std::size_t kSplit = dataplane::kVnetHeaderBytes;
-    return bridge.divert_received(std::array{error.first(kSplit), error.subspan(kSplit)});
-  };
-  // An exit node can forge any source, so the marker alone proves nothing.
-  const Address forged = Address::v4(203, 0, 113, 1);
-  EXPECT_TRUE(send_marker(forged));
-  EXPECT_FALSE(takes_repeated_syn(forged));
-
-  for (std::size_t i = 0; i < TunBridge::kOfferedMax; ++i) {
-    const auto high = static_cast<std::uint8_t>(i >> 8), low = static_cast<std::uint8_t>(i);
-    bridge.remember_embedded(Address::v4(10, 67, high, low));
-  }
-  bridge.remember_embedded(kPeerAddress);
-  EXPECT_TRUE(takes_repeated_syn(kPeerAddress));
 }
 
 TEST(StackLinkTest, FailsIfTheOtherEndExceedsTheWindow) {

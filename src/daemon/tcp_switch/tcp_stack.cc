@@ -7,11 +7,10 @@
 #include <lwip/priv/tcp_priv.h>
 
 #include "base/assert.h"
-#include "daemon/tcp_switch/connection_count.h"
+#include "base/fair_share.h"
 #include "daemon/tcp_switch/segment_guard.h"
 #include "daemon/tcp_switch/stack_connection.h"
 #include "dataplane/checksum.h"
-#include "dataplane/icmp.h"
 
 namespace ginnel::tcp_switch {
 namespace {
@@ -21,9 +20,6 @@ static_assert(TcpStack::kTickInterval == std::chrono::milliseconds(TCP_TMR_INTER
 constexpr Nanoseconds kProbeInterval = 5s;
 // Bounds the memory behind each out-of-order segment.
 constexpr std::size_t kInputPacketBytesMax = 1500;
-// Marks the connections in from_host_, since a lookup for each would make every SYN expensive. lwIP
-// itself uses priorities only when it runs out of memory.
-constexpr u8_t kFromHostPriority = TCP_PRIO_NORMAL + 1;
 
 void initialize_lwip() {
   static bool is_initialized = false;
@@ -227,10 +223,7 @@ tcp_pcb* TcpStack::listen(std::uint16_t port) {
 }
 
 DialResult TcpStack::dial(const Address& local, const Flow& flow) {
-  if (mode_ == Mode::kTransparent) {
-    if (quarantined_.contains(local) || !has_capacity(local, flow.remote.port))
-      return Fail(ENOBUFS);
-  }
+  if (mode_ == Mode::kTransparent && quarantined_.contains(local)) return Fail(ENOBUFS);
   const AssumedAddress assumed(*this, local);
   const Endpoint& to = flow.remote;
   if (!is_routable(to.address) || std::ranges::count(addresses_, to.address) > 0)
@@ -260,39 +253,13 @@ void TcpStack::accept(ConstBytes syn) {
   const PacketKind kind = classify(syn, *ip, addresses_);
   const auto* const segment = std::get_if<TcpSegment>(&kind);
   if (!segment || segment->flow.local_port == 0) return;
-  const bool is_from_host = std::ranges::count(node_addresses_, ip->source) > 0;
-  if (is_from_host && !admit_from_host({ip->destination, segment->flow})) {
-    dataplane::IcmpErrorGenerator generator;
-    const ConstBytes reset = generator.refused({}, syn, *ip);
-    if (!reset.empty() && packets_.size() < kQueuedPacketsMax)
-      packets_.push_back(to_vector(reset.subspan(dataplane::kVnetHeaderBytes)));
-    return drops_.count(Drop::kLimit);
-  }
   const std::uint16_t port = segment->flow.local_port;
   if (!listeners_.contains(port)) listeners_[port] = listen(port);
   handle_segment(syn, ip->destination, *segment);
-  if (!is_from_host) return;
-  if (tcp_pcb* const pcb = find_pcb(tcp_active_pcbs, ip->destination, segment->flow))
-    tcp_setprio(pcb, kFromHostPriority);
 }
 
-bool TcpStack::admit_from_host(const BoundFlow& flow) {
-  const auto has_space = [&] {
-    ConnectionCount count;
-    for (const BoundFlow& other : from_host_)
-      count.add(other.local == flow.local, other.flow.local_port == flow.flow.local_port);
-    return count.admits(limits_.from_host, limits_.from_host_per_peer());
-  };
-  if (from_host_.contains(flow)) return true;
-  // The sweep is too expensive to repeat for each SYN of a flood.
-  if (!has_space() && !std::exchange(has_swept_, true)) forget_ended_flows();
-  return has_space() && from_host_.insert(flow).second;
-}
-
-void TcpStack::forget_ended_flows() {
-  const std::set<BoundFlow> open = open_flows();
-  std::erase_if(from_host_, [&](const BoundFlow& flow) { return !open.contains(flow); });
-  // lwIP aborts a handshake whose listener is gone.
+// lwIP aborts a handshake whose listener is gone.
+void TcpStack::close_idle_listeners() {
   std::set<std::uint16_t> needed;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
     if (pcb->state == SYN_RCVD && listeners_.contains(pcb->local_port))
@@ -404,19 +371,22 @@ bool TcpStack::admit(const Address& local, const Flow& flow) {
   if (tcp_pcb* const previous = find_pcb(tcp_tw_pcbs, local, flow)) tcp_abort(previous);
   if (!listeners_.contains(flow.local_port)) return true;  // lwIP responds with a reset
   limit_time_wait();
-  return from_host_.contains({local, flow}) ||
-         has_capacity(peer_of(local, flow.remote.address), flow.local_port);
+  return mode_ == Mode::kTransparent || has_capacity(flow.remote.address, flow.local_port);
 }
 
+// lwIP does not report when it frees a connection, and searches this list for each SYN anyway.
 bool TcpStack::has_capacity(const Address& peer, std::uint16_t server_port) {
-  ConnectionCount count;
+  std::size_t total = 0;
+  ShareUsage usage;
   for (const tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) {
-    if (mode_ == Mode::kHost && !pcb->listener) continue;
-    if (pcb->prio == kFromHostPriority) continue;
-    count.add(peer_of(from_lwip(pcb->local_ip), remote_address(*pcb)) == peer,
-              pcb->local_port == server_port || pcb->remote_port == server_port);
+    if (!pcb->listener) continue;
+    const bool has_peer = remote_address(*pcb) == peer, has_port = pcb->local_port == server_port;
+    ++total;
+    usage.of_peer += has_peer;
+    usage.of_port += has_port;
+    usage.of_peer_on_port += has_peer && has_port;
   }
-  if (count.admits(limits_.inbound, limits_.inbound_per_peer())) return true;
+  if (total + left_for_others(usage) < limit_) return true;
   drops_.count(Drop::kLimit);
   return false;
 }
@@ -450,7 +420,7 @@ void TcpStack::tick() {
   for (auto& [address, remaining] : quarantined_) remaining -= kTickInterval;
   std::erase_if(quarantined_, [](const auto& entry) { return entry.second <= 0s; });
   for (tcp_pcb* pcb = tcp_active_pcbs; pcb; pcb = pcb->next) guard_persist_timer(*pcb);
-  if (mode_ == Mode::kTransparent) forget_ended_flows();
+  if (mode_ == Mode::kTransparent) close_idle_listeners();
   const u32_t before = tcp_ticks;
   tcp_tmr();
   if (tcp_ticks != before) detect_dead_peers();
@@ -460,10 +430,7 @@ bool TcpStack::needs_ticks() const {
   return tcp_active_pcbs || tcp_tw_pcbs || !quarantined_.empty();
 }
 
-void TcpStack::flush_acks() {
-  has_swept_ = false;
-  tcp_fasttmr();
-}
+void TcpStack::flush_acks() { tcp_fasttmr(); }
 
 std::optional<TcpStack::Accepted> TcpStack::poll_accepted() { return pop_first(accepted_); }
 std::optional<ByteVector> TcpStack::poll_packet() { return pop_first(packets_); }

@@ -14,7 +14,7 @@
 
 #include "base/rng.h"
 #include "daemon/tcp_switch/connection.h"
-#include "daemon/tcp_switch/connection_limits.h"
+#include "daemon/tcp_switch/connection_limit.h"
 #include "daemon/tcp_switch/drops.h"
 #include "daemon/tcp_switch/packet_filter.h"
 #include "dataplane/tun_packet.h"
@@ -54,8 +54,9 @@ class TcpStack {
   TcpStack(const TcpStack&) = delete;
   ~TcpStack();
 
-  /// Applies to new connections.
-  void set_limits(const ConnectionLimits& limits) { limits_ = limits; }
+  /// Limits the inbound connections of Mode::kHost, including half-open and closing ones. Further
+  /// SYNs are dropped. In Mode::kTransparent, the caller creates every connection.
+  void set_limit(std::size_t connections) { limit_ = connections; }
   /// Takes this node's address of each family. In Mode::kHost, connections of a previous one fail.
   void set_addresses(const std::vector<Address>& addresses);
   /// Other ports refuse new connections. Established connections are not affected.
@@ -63,7 +64,7 @@ class TcpStack {
   /// Drops the packets of `peer`, and does not dial on its behalf.
   void quarantine(const Address& peer, Nanoseconds time) { quarantined_[peer] = time; }
   /// Errors: ENETUNREACH (the destination is local or not unicast), EADDRNOTAVAIL, ENOMEM, and in
-  /// transparent mode ENOBUFS (an inbound limit, or quarantine).
+  /// transparent mode ENOBUFS (quarantine).
   DialResult dial(const Address& local, const Flow& flow);
   /// Handles a SYN as if its port were listening. Mode::kTransparent only.
   void accept(ConstBytes syn);
@@ -92,8 +93,7 @@ class TcpStack {
   class AssumedAddress;
 
   void assume_address(const Address& address);
-  bool admit_from_host(const BoundFlow& flow);
-  void forget_ended_flows();
+  void close_idle_listeners();
   bool has_capacity(const Address& peer, std::uint16_t server_port);
   bool passes_guard(tcp_pcb& pcb, const TcpSegment& segment);
   tcp_pcb* listen(std::uint16_t port);
@@ -107,14 +107,12 @@ class TcpStack {
 
   DropCounters& drops_;
   const Mode mode_;
-  ConnectionLimits limits_;
+  std::size_t limit_ = kConnectionLimitMin;
   std::unique_ptr<netif> interface_;
   std::vector<Address> node_addresses_;
   std::vector<Address> addresses_;  // the same, or in Mode::kTransparent the assumed one
   std::map<std::uint16_t, tcp_pcb*> listeners_;
   std::map<Address, Nanoseconds> quarantined_;  // the time that remains
-  std::set<BoundFlow> from_host_;
-  bool has_swept_ = false;  // whether this batch has removed the ended flows from from_host_
   std::deque<Accepted> accepted_;
   std::deque<ByteVector> packets_;
 };

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "base/testing/sweep.h"
-#include "daemon/tcp_switch/connection_count.h"
 #include "daemon/tcp_switch/testing/hostile_peer.h"
 #include "daemon/tcp_switch/testing/stack_peer.h"
 
@@ -62,36 +61,28 @@ TEST_F(TcpStackTest, RefusesPortsThatAreNotServed) {
 }
 
 TEST_F(TcpStackTest, LimitsHalfOpenConnectionsPerAddressAndInTotal) {
-  for (std::uint8_t host = 2; host < 6; ++host)
-    EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, host)),
-              ConnectionLimits().inbound_per_peer());
-  // The reserve is for the first connections to another port, or of another peer.
+  constexpr std::size_t kLimit = 128;
+  stack.set_limit(kLimit);
+  const std::size_t first = count_answered_syns(Address::v4(10, 66, 0, 2));
+  EXPECT_NEAR(static_cast<double>(first), 0.76 * kLimit, 1);
+  // The peer can still reach another port, and other peers this one.
   stack.set_listening_ports({Segment().to.port, 81});
   EXPECT_TRUE(
       exchange({.from = {Address::v4(10, 66, 0, 2), 999}, .to = {kOwnAddress, 81}, .flags = kSyn}));
-  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), ConnectionCount::kFirstConnections);
-  std::size_t reserved = 1 + ConnectionCount::kFirstConnections;
-  for (std::uint8_t host = 7; host < 20; ++host)
-    reserved += count_answered_syns(Address::v4(10, 66, 0, host));
-  EXPECT_EQ(reserved, ConnectionCount::kReserve);
+  EXPECT_GT(count_answered_syns(Address::v4(10, 66, 0, 3)), 0u);
+  for (std::uint8_t host = 4; host < 20; ++host) count_answered_syns(Address::v4(10, 66, 0, host));
+  EXPECT_LE(stack.open_flows().size(), kLimit);
   run_for(30s);
   EXPECT_FALSE(stack.needs_ticks());
-  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), ConnectionLimits().inbound_per_peer());
+  EXPECT_EQ(count_answered_syns(Address::v4(10, 66, 0, 6)), first);
 }
 
-TEST_F(TcpStackTest, LimitsFollowMemoryAndDescriptors) {
-  const auto per_peer = [&](std::uint64_t memory_bytes, std::size_t descriptors) {
-    run_for(30s);
-    stack.set_limits(ConnectionLimits::derive(memory_bytes, descriptors));
-    std::size_t out = 0;
-    for (std::uint16_t port = 1; exchange({.from = {kPeerAddress, port}, .flags = kSyn}); ++port)
-      ++out;
-    return out;
-  };
-  EXPECT_EQ(per_peer(64 << 20, 50'000), 128u);
-  EXPECT_EQ(per_peer(3ull << 30, 50'000), 256u);
-  EXPECT_EQ(per_peer(1ull << 40, 50'000), 1024u);
-  EXPECT_EQ(per_peer(1ull << 40, 700), 128u);
+TEST(ConnectionLimitTest, FollowsMemoryAndDescriptors) {
+  EXPECT_EQ(connection_limit(64 << 20, 50'000), 1024u);
+  EXPECT_EQ(connection_limit(6ull << 30, 50'000), 2048u);
+  EXPECT_EQ(connection_limit(1ull << 40, 50'000), 4096u);
+  EXPECT_EQ(connection_limit(1ull << 40, 700), 350u);
+  EXPECT_EQ(connection_limit(1ull << 40, 0), 256u);
 }
 
 TEST_F(TcpStackTest, ReportsTheFlowsOfQueuedPackets) {
@@ -303,16 +294,15 @@ TEST_F(TcpStackTest, ProbesOnlyPlausibleLostFlows) {
   EXPECT_EQ(last_sent().value().flags, kAck);
 }
 
-TEST(TransparentStackTest, ServesSeveralAddressesWithinTheirLimits) {
+TEST(TransparentStackTest, ServesSeveralAddresses) {
   StackPeer host(TcpStack::Mode::kTransparent);
   const Endpoint service{kOwnAddress, 22};
   std::vector<std::unique_ptr<Connection>> connections;
   std::uint16_t port = kSourcePort;
   for (const Address& source : {kPeerAddress, Address::v4(10, 66, 0, 3)}) {
-    while (auto dialed = host.stack.dial(source, {++port, service}))
-      connections.push_back(*std::move(dialed));
+    for (int i = 0; i < 100; ++i)
+      connections.push_back(host.stack.dial(source, {++port, service}).value());
   }
-  ASSERT_EQ(connections.size(), 2 * ConnectionLimits().inbound_per_peer());
   for (const auto& connection : connections) {
     const ByteVector syn = host.stack.poll_packet().value();
     const Endpoint from{dataplane::IpPacket::parse(syn)->source, dataplane::u16be_at(syn, 20)};

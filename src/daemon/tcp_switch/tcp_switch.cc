@@ -4,7 +4,6 @@
 #include <pthread.h>
 
 #include "bridge/socket_connection.h"
-#include "daemon/tcp_switch/connection_count.h"
 #include "daemon/tcp_switch/tun_bridge.h"
 #include "io/clock.h"
 #include "io/host.h"
@@ -40,61 +39,40 @@ Result<void, Error> TcpSwitch::open_stack() {
   auto stack = StackProcess::open(
       *loop_, drops_,
       {.mode = options_.tun ? TcpStack::Mode::kTransparent : TcpStack::Mode::kHost,
-       .limits = ConnectionLimits::derive(io::memory_limit_bytes(), io::spare_descriptors()),
-       .on_accepted = std::bind_front(&TcpSwitch::accept_inbound, this),
+       .connection_limit = connection_limit(io::memory_limit_bytes(), io::spare_descriptors()),
+       .on_accepted = std::bind_front(&TcpSwitch::accept_from_stack, this),
        .before_flow_ends = [this] { forward_from_stack(); },
        .on_failure = report_failure});
   if (!stack) return Fail(stack.error());
   stack_ = *std::move(stack);
-  if (!options_.tun) return {};
-  open_bridge();
+  const SynHandler on_syn = std::bind_front(&TcpSwitch::offer_syn, this);
+  if (!options_.tun) {
+    diverter_ = std::make_shared<SynDiverter>(on_syn);
+    return {};
+  }
+  const auto bridge = std::make_shared<TunBridge>(*stack_, *options_.tun, drops_, on_syn);
+  bridge_ = bridge.get();
+  diverter_ = bridge;
   return loop_->watch(stack_->device().fd(), {.read = true},
                       [this](io::Ready) { forward_from_stack(); });
 }
 
-// A full queue drops the packet, which TCP then repeats.
-void TcpSwitch::open_bridge() {
-  io::EventLoop& control = options_.control_loop;
-  TunBridge::Handlers handlers;
-  // A router or an exit node can send the marker from any number of addresses.
-  handlers.on_use_stream = [this, &control](const ByteVector& syn) {
-    control.post([this, syn] {
-      const Address node = dataplane::IpPacket::parse(syn)->destination;
-      if (!options_.is_member(node)) return drops_.count(Drop::kUnsupported);
-      bridge_->remember_embedded(node);
-      take_over(syn);
-    });
-  };
-  handlers.on_no_listener = [this, &control](const ByteVector& syn, const ByteVector& reset) {
-    control.post([this, syn, reset] {
-      if (may_use_published(dataplane::IpPacket::parse(syn)->source)) return take_over(syn);
-      options_.send_packet(reset);
-    });
-  };
-  handlers.send_to_peer = [this, &control](std::vector<ByteVector> packets) {
-    control.post([this, segments = std::move(packets)] {
-      for (const ByteVector& segment : segments) options_.send_packet(segment);
-    });
-  };
-  bridge_ = std::make_unique<TunBridge>(*stack_, *options_.tun, drops_, std::move(handlers));
-}
-
-// Any thread.
-void TcpSwitch::take_over(ByteVector syn) {
-  loop_->post([this, packet = std::move(syn)] { stack_->accept(packet); });
-}
-
-// A listener is promised its caller's Id, which only members have. Control thread only.
-bool TcpSwitch::may_use_published(const Address& source) {
-  const bool is_member = options_.is_member(source);
-  if (!is_member) drops_.count(Drop::kNotMember);
-  return is_member;
+// Any thread. A full queue drops the packet, which TCP then repeats.
+void TcpSwitch::offer_syn(ByteVector syn) {
+  options_.control_loop.post([this, packet = std::move(syn)] {
+    if (!options_.takes_syn(packet)) return;
+    if (options_.tun) {
+      loop_->post([this, packet] { stack_->accept(packet); });
+    } else {
+      const std::array<std::byte, io::kVnetHeaderBytes> no_offloads{};
+      stack_->device().write(std::array{ConstBytes(no_offloads), ConstBytes(packet)});
+    }
+  });
 }
 
 const io::Tun* TcpSwitch::stack_device() const {
   return options_.tun ? nullptr : &stack_->device();
 }
-forwarding::PacketDiverter* TcpSwitch::diverter() { return bridge_.get(); }
 
 void TcpSwitch::stop() {
   loop_->stop();
@@ -128,20 +106,18 @@ void TcpSwitch::apply(const Settings& settings) {
   configure_stack();
 }
 
-void TcpSwitch::set_published(std::set<std::uint16_t> ports) {
-  loop_->post_unbounded([this, latest = std::move(ports)] {
-    published_ = latest;
+void TcpSwitch::set_served(std::map<std::uint16_t, Endpoint> targets) {
+  loop_->post_unbounded([this, latest = std::move(targets)] {
+    served_ = latest;
     configure_stack();
   });
 }
 
+// A program is promised its caller's Id, so the stack's clients, which have none, can use only
+// ports.serve.
 void TcpSwitch::configure_stack() {
-  if (bridge_) {
-    bridge_->configure(settings_.addresses, published_);
-    return stack_->configure(settings_.addresses, {});
-  }
-  std::set<std::uint16_t> ports = published_;
-  for (const auto& [port, target] : settings_.served) ports.insert(port);
+  std::set<std::uint16_t> ports;
+  for (const auto& [port, target] : served_) ports.insert(port);
   stack_->configure(settings_.addresses, std::move(ports));
 }
 
@@ -158,13 +134,12 @@ void TcpSwitch::pause_proxy() {
 }
 
 void TcpSwitch::accept_proxy_client() {
-  if (count_sessions(std::nullopt) >= kOutboundMax) return pause_proxy();
+  if (!has_capacity({})) return pause_proxy();
   auto client = settings_.proxy->accept();
   if (client) {
     // With route_localnet, which kube-proxy sets, other hosts can reach a loopback address.
     if (!client->peer().address.is_loopback()) return drops_.count(Drop::kUnsupported);
-    add_session(std::nullopt,
-                std::make_unique<bridge::SocketConnection>(*loop_, *std::move(client)));
+    add_session({}, std::make_unique<bridge::SocketConnection>(*loop_, *std::move(client)));
   } else if (client.error() == io::TcpListener::AcceptError::kExhausted) {
     pause_proxy();
   }
@@ -175,68 +150,72 @@ void TcpSwitch::connect(io::Fd client, Target target, ResponseFormat format) {
   // Shared because tasks must be copyable.
   const auto socket = std::make_shared<io::TcpStream>(std::move(client), Endpoint());
   loop_->post([this, socket, to = std::move(target), response = std::move(format)] {
-    if (count_sessions(std::nullopt) >= kOutboundMax) {
-      drops_.count(Drop::kLimit);
-      const std::string text = std::to_string(kOutboundMax) + " connections are already open";
-      socket->write(bytes_of(response(Fail(Error{Errc::kLimit, text, "close some of them"}))));
-      return;
-    }
-    add_session(std::nullopt,
-                std::make_unique<bridge::SocketConnection>(*loop_, std::move(*socket)), to,
-                response, bridge::Splice::Framing::kLengthPrefix);
+    accept_request(std::make_unique<bridge::SocketConnection>(*loop_, std::move(*socket)), to,
+                   response, bridge::Splice::Framing::kLengthPrefix);
   });
 }
 
-// The caller limits the number of streams.
+// The node limits the number of streams, which bounds the queue.
 std::shared_ptr<StreamPipe> TcpSwitch::accept_stream(Target target, ResponseFormat format) {
   auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   loop_->post_unbounded([this, pipe, to = std::move(target), response = std::move(format)] {
-    add_session(to.source, pipe->make_connection(), to, response).port = to.port;
+    accept_request(pipe->make_connection(), to, response, bridge::Splice::Framing::kNone);
   });
   return pipe;
 }
 
-// The stack has the same limits, but a session with a stalled target outlives its TCP connection.
-void TcpSwitch::accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client) {
+void TcpSwitch::accept_request(std::unique_ptr<Connection> client, const Target& target,
+                               const ResponseFormat& format, bridge::Splice::Framing framing) {
+  const Claimant claimant =
+      target.sources.empty() ? Claimant() : Claimant{target.sources.front(), target.port};
+  if (has_capacity(claimant))
+    return add_session(claimant, std::move(client), target, format, framing);
+  drops_.count(Drop::kLimit);
+  const Error error{Errc::kLimit, "this node has reached its connection limit",
+                    "close some connections"};
+  client->write(bytes_of(format(Fail(error))));
+  client->shutdown_write();
+}
+
+void TcpSwitch::accept_published(io::TcpStream client) {
+  const auto socket = std::make_shared<io::TcpStream>(std::move(client));
+  loop_->post([this, socket] {
+    const Address source = socket->peer().address;
+    const Endpoint to = socket->local();
+    accept_inbound(source, to,
+                   std::make_unique<bridge::SocketConnection>(*loop_, std::move(*socket)));
+  });
+}
+
+void TcpSwitch::accept_from_stack(const BoundFlow& flow, std::unique_ptr<Connection> client) {
   const Endpoint to{flow.local, flow.flow.local_port};
-  const ConnectionLimits& limits = stack_->limits();
-  ConnectionCount count;
-  if (options_.tun && !is_own(to.address)) {
-    for (const auto& [id, other] : sessions_) {
-      if (other.destination) count.add(other.destination == to.address, other.port == to.port);
-    }
-    if (!count.admits(limits.from_host, limits.from_host_per_peer()))
-      return drops_.count(Drop::kLimit);
-    Entry& entry = add_session(std::nullopt, std::move(client), *dial_stream(std::nullopt, to));
-    entry.destination = to.address;
-    entry.port = to.port;
-    return;
-  }
-  const Address& source = flow.flow.remote.address;
-  for (const auto& [id, other] : sessions_) {
-    if (other.source) count.add(other.source == source, other.port == to.port);
-  }
-  if (!count.admits(limits.inbound, limits.inbound_per_peer())) return drops_.count(Drop::kLimit);
+  if (!options_.tun) return accept_inbound(flow.flow.remote.address, to, std::move(client));
+  const Claimant claimant{to.address, to.port};
+  if (!has_capacity(claimant)) return drops_.count(Drop::kLimit);
+  add_session(claimant, std::move(client), *dial_stream(std::nullopt, to));
+}
+
+void TcpSwitch::accept_inbound(const Address& source, const Endpoint& to,
+                               std::unique_ptr<Connection> client) {
+  const Claimant claimant{source, to.port};
+  if (!has_capacity(claimant)) return drops_.count(Drop::kLimit);
   if (auto server = dial_served(source, to))
-    add_session(source, std::move(client), *std::move(server)).port = to.port;
+    add_session(claimant, std::move(client), *std::move(server));
+}
+
+bool TcpSwitch::has_capacity(const Claimant& claimant) const {
+  return quota_.has_capacity(stack_->connection_limit(), claimant.peer, claimant.port);
 }
 
 template <class... Arguments>
-TcpSwitch::Entry& TcpSwitch::add_session(const std::optional<Address>& source,
-                                         Arguments&&... arguments) {
+void TcpSwitch::add_session(const Claimant& claimant, Arguments&&... arguments) {
   const std::uint64_t id = next_id_++;
   const Waker wake = [this, id] { woken_.insert(id); };
   Overlay& overlay = *this;
   sessions_[id] = {std::make_unique<Session>(overlay, wake, std::forward<Arguments>(arguments)...),
-                   loop_->add_alarm(wake), source};
+                   loop_->add_alarm(wake), claimant};
+  quota_.add(claimant.peer, claimant.port);
   wake();
-  return sessions_.at(id);
-}
-
-std::size_t TcpSwitch::count_sessions(const std::optional<Address>& source) const {
-  return static_cast<std::size_t>(std::ranges::count_if(sessions_, [&](const auto& entry) {
-    return entry.second.source == source && !entry.second.destination;
-  }));
 }
 
 void TcpSwitch::advance_sessions() {
@@ -250,6 +229,7 @@ void TcpSwitch::advance_sessions() {
     } else {
       if (entry.session->has_invalid_request()) drops_.count(Drop::kProxyRequest);
       loop_->remove(entry.alarm);
+      quota_.remove(entry.claimant.peer, entry.claimant.port);
       sessions_.erase(found);
     }
   }
@@ -269,46 +249,38 @@ void TcpSwitch::look_up(const std::string& name, std::function<void(NameInfo)> d
 // user.
 DialResult TcpSwitch::dial(const Endpoint& to) {
   if (!is_routable(to.address)) return Fail(ENETUNREACH);
+  if (is_own(to.address) && (!options_.tun || served_.contains(to.port)))
+    return dial_served(to.address, to);
   if (options_.tun)
     return bridge::SocketConnection::dial(*loop_,
                                           io::TcpStream::dial_via(to, options_.tun->name()));
-  if (is_own(to.address)) return dial_served(to.address, to);
   const auto source = std::ranges::find(settings_.addresses, to.address.is_v4(), &Address::is_v4);
   if (source == settings_.addresses.end()) return Fail(ENETUNREACH);
   return stack_->dial(*source, to);
 }
 
-// With a TUN device, a stream would bypass this host's firewall.
+// With a TUN device, the kernel's TCP is fast, and lets this host's firewall see the connection.
 DialResult TcpSwitch::dial_preferring_stream(const Endpoint& to) {
   return options_.tun || is_own(to.address) ? dial(to) : dial_stream(std::nullopt, to);
 }
 
 DialResult TcpSwitch::dial_as(const Address& source, const Endpoint& to) {
-  return options_.tun ? stack_->dial(source, to) : dial_served(source, to);
+  return options_.tun && !served_.contains(to.port) ? stack_->dial(source, to)
+                                                    : dial_served(source, to);
 }
 
-// Without a TUN device, dial_served() has already chosen. A listener must not get the connections
-// of a port in ports.serve just because its target is down.
-DialResult TcpSwitch::dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) {
-  if (!options_.tun || !is_own(to.address) || !published_.contains(to.port))
-    return Fail(ECONNREFUSED);
-  return dial_served(source.value_or(to.address), to);
-}
-
-// Without a TUN device, ports.serve stands for the host's own servers, so it comes first.
+// Connects to a published port of this node.
 DialResult TcpSwitch::dial_served(const Address& source, const Endpoint& to) {
-  const auto found = settings_.served.find(to.port);
-  if (options_.tun || found == settings_.served.end()) return dial_stream(source, to);
+  const auto found = served_.find(to.port);
+  if (found == served_.end()) return dial_stream(source, to);
   return bridge::SocketConnection::dial(*loop_, io::TcpStream::dial(found->second));
 }
 
 DialResult TcpSwitch::dial_stream(const std::optional<Address>& source, const Endpoint& to) {
   const auto pipe = std::make_shared<StreamPipe>(options_.control_loop, *loop_);
   pipe->with_state([](StreamPipe::State& state) { state.is_connecting = true; });
-  options_.control_loop.post_unbounded([this, source, to, pipe] {
-    if (source && !may_use_published(*source)) return pipe->fail(ECONNREFUSED);
-    options_.open_stream(source, to, pipe);
-  });
+  options_.control_loop.post_unbounded(
+      [this, source, to, pipe] { options_.open_stream(source, to, pipe); });
   return pipe->make_connection();
 }
 

@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "base/fair_share.h"
 #include "daemon/tcp_switch/drops.h"
 #include "daemon/tcp_switch/packet_filter.h"
 #include "daemon/tcp_switch/session.h"
@@ -20,9 +21,6 @@ class TunBridge;
 
 class TcpSwitch final : Overlay {
  public:
-  /// Connections of local clients. Further clients of the proxy wait in the listen backlog.
-  static constexpr std::size_t kOutboundMax = 512;
-
   struct Options {
     /// The kernel's TUN device. If null, the TCP switch runs the userspace stack.
     const io::Tun* tun;
@@ -33,15 +31,15 @@ class TcpSwitch final : Overlay {
     std::function<void(const std::optional<Address>& source, const Endpoint&,
                        std::shared_ptr<StreamPipe>)>
         open_stream;
-    /// Whether the address is that of a node, possibly this one.
-    std::function<bool(const Address&)> is_member;
-    std::function<void(ConstBytes packet)> send_packet;
+    /// With a TUN device: whether to accept a SYN of this host, to which a marker has responded, in
+    /// the place of its destination. Without one: whether the stack is to get a SYN from the
+    /// tunnel.
+    std::function<bool(ConstBytes syn)> takes_syn;
     std::function<void(const std::string& reason)> on_stack_failure;
   };
   struct Settings {
-    std::vector<Address> addresses{};            ///< This node's overlay addresses.
-    std::map<std::uint16_t, Endpoint> served{};  ///< The target of each inbound port.
-    std::shared_ptr<io::TcpListener> proxy{};    ///< Null if the proxy is off.
+    std::vector<Address> addresses{};          ///< This node's overlay addresses.
+    std::shared_ptr<io::TcpListener> proxy{};  ///< Null if the proxy is off.
   };
 
   /// Errors: kInternal (out of descriptors).
@@ -52,26 +50,31 @@ class TcpSwitch final : Overlay {
 
   /// The userspace stack's replacement for the TUN device, or null if the kernel's is used.
   const io::Tun* stack_device() const;
-  /// Must see all packets from and to the kernel's TUN device. Null without one.
-  forwarding::PacketDiverter* diverter();
+  /// Must see all packets from and to the device.
+  forwarding::PacketDiverter* diverter() { return diverter_.get(); }
   std::map<std::string_view, std::uint64_t> drops() const { return drops_.by_name(); }
   /// Applies to new connections.
   void configure(Settings settings);
-  /// Sets the ports that listeners have published at this node's addresses.
-  void set_published(std::set<std::uint16_t> ports);
+  /// Sets the targets of the entries of ports.serve that are published.
+  void set_served(std::map<std::uint16_t, Endpoint> targets);
+  /// Connects a socket that was accepted on a published port to its target or its program.
+  void accept_published(io::TcpStream client);
   /// Connects the stream socket `client` to `target`, after sending it the outcome in `format`.
   void connect(io::Fd client, Target target, ResponseFormat format);
-  /// Likewise for a stream. If `target` has a source, it must be one of this node's addresses.
+  /// Likewise for a stream. If `target` has sources, it must be this node.
   std::shared_ptr<StreamPipe> accept_stream(Target target, ResponseFormat format);
 
  private:
+  // Whose share of the limit a connection uses: the address of the remote node, and the port of the
+  // server. The clients of the proxy and of connect() all use the default.
+  struct Claimant {
+    Address peer{};
+    std::uint16_t port = 0;
+  };
   struct Entry {
     std::unique_ptr<Session> session;
     io::Alarm alarm;
-    std::optional<Address> source;  // set for inbound connections
-    // Set if the stack has accepted a connection of this host in that node's place.
-    std::optional<Address> destination{};
-    std::uint16_t port = 0;  // of the server, if there is a source or a destination
+    Claimant claimant;
   };
 
   TcpSwitch(Options options, std::unique_ptr<io::EventLoop> loop);
@@ -80,39 +83,42 @@ class TcpSwitch final : Overlay {
   DialResult dial(const Endpoint& to) override;
   DialResult dial_preferring_stream(const Endpoint& to) override;
   DialResult dial_as(const Address& source, const Endpoint& to) override;
-  DialResult dial_after_refusal(const std::optional<Address>& source, const Endpoint& to) override;
   DialResult dial_served(const Address& source, const Endpoint& to);
   DialResult dial_stream(const std::optional<Address>& source, const Endpoint& to);
   bool is_own(const Address& address) const;
-  bool may_use_published(const Address& source);
 
   void run();
-  void open_bridge();
   void forward_from_stack();
-  void take_over(ByteVector syn);
+  void offer_syn(ByteVector syn);
   void configure_stack();
   void apply(const Settings& settings);
   void watch_proxy();
   void pause_proxy();
   void accept_proxy_client();
-  void accept_inbound(const BoundFlow& flow, std::unique_ptr<Connection> client);
+  void accept_from_stack(const BoundFlow& flow, std::unique_ptr<Connection> client);
+  void accept_inbound(const Address& source, const Endpoint& to,
+                      std::unique_ptr<Connection> client);
+  void accept_request(std::unique_ptr<Connection> client, const Target& target,
+                      const ResponseFormat& format, bridge::Splice::Framing framing);
+  bool has_capacity(const Claimant& claimant) const;
   template <class... Arguments>
-  Entry& add_session(const std::optional<Address>& source, Arguments&&... arguments);
-  std::size_t count_sessions(const std::optional<Address>& source) const;
+  void add_session(const Claimant& claimant, Arguments&&... arguments);
   void advance_sessions();
 
   const Options options_;
   std::unique_ptr<io::EventLoop> loop_;
   DropCounters drops_;
   std::unique_ptr<StackProcess> stack_;
-  std::unique_ptr<TunBridge> bridge_;  // null without a TUN device
+  std::shared_ptr<forwarding::PacketDiverter> diverter_;
+  TunBridge* bridge_ = nullptr;  // diverter_, if there is a TUN device
   // Only the TCP switch's thread uses the following members.
   Settings settings_;
-  std::set<std::uint16_t> published_;
+  std::map<std::uint16_t, Endpoint> served_;
   io::Alarm resume_proxy_ = loop_->add_alarm([this] { watch_proxy(); });
   std::uint64_t next_id_ = 0;
   std::set<std::uint64_t> woken_;
   std::map<std::uint64_t, Entry> sessions_;
+  FairQuota<Address, std::uint16_t> quota_;  // counts sessions_
 
   std::thread thread_;
 };

@@ -81,6 +81,17 @@ std::optional<TcpStream> TcpStream::dial_via(const Endpoint& to, const std::stri
   return TcpStream(std::move(fd), to);
 }
 
+Result<std::unique_ptr<TcpListener>, Error> TcpListener::open_on(const Endpoint& bind,
+                                                                 InterfaceIndex device) {
+  Fd fd = open_socket(socket_family(bind), SOCK_STREAM);
+  if (!fd && errno == EAFNOSUPPORT) return std::unique_ptr<TcpListener>();
+  if (fd) {
+    set_option(fd.get(), IPPROTO_IP, IP_FREEBIND, 1);  // also applies to IPv6
+    bind_to_interface(fd.get(), device);
+  }
+  return listen_on(std::move(fd), bind);
+}
+
 void TcpStream::set_user_timeout(Nanoseconds timeout) {
   const auto count = std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count();
   set_option(fd_.get(), IPPROTO_TCP, TCP_USER_TIMEOUT, static_cast<int>(count));

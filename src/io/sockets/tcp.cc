@@ -98,9 +98,14 @@ int TcpStream::take_error() const {
 
 Result<std::unique_ptr<TcpListener>, Error> TcpListener::open(const Endpoint& bind) {
   const bool dual_stack = bind.address == Address{};
-  const sa_family_t family = socket_family(bind);
   Fd fd = open_tcp_socket(bind);
   if (!fd && dual_stack && errno == EAFNOSUPPORT) return open({Address::v4(0), bind.port});
+  return listen_on(std::move(fd), bind);
+}
+
+Result<std::unique_ptr<TcpListener>, Error> TcpListener::listen_on(Fd fd, const Endpoint& bind) {
+  const bool dual_stack = bind.address == Address{};
+  const sa_family_t family = socket_family(bind);
   if (!fd) return Fail(system_error(errno, Errc::kInternal, "open a TCP socket"));
   reserve_port(fd.get());
   if (family == AF_INET6) set_option(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, dual_stack ? 0 : 1);

@@ -100,11 +100,7 @@ struct StreamOpened {
 struct StreamIncoming {
   StreamId id;
   std::string channel;
-  // Set if a local program wants the daemon to make a TCP connection to this node's host.
-  std::optional<Id> host{};
 };
-// The result of Streams::take_address_ports() has changed since it was last called.
-struct PortsChanged {};
 // A blocked read can now return data, EOF or an error.
 struct StreamReadable {
   StreamId id;
@@ -251,7 +247,7 @@ using EventVariant =
                  LinksReceived, LockGranted, LockWaiting, LockEnded, LocksListed,
                  ConfirmationNeeded, PolicyChanged, HubNamesChanged, RecordsDelivered,
                  AdminKeyRemoved, KvCompleted, KvProgressed, DurableAccepted, JobRecalled,
-                 ReceiverAlarm, LookupFinished, RequestCanceled, PortsChanged>;
+                 ReceiverAlarm, LookupFinished, RequestCanceled>;
 // A distinct type, so that the variant's move and destroy code is compiled once in events.cc.
 struct Event : EventVariant {
   using EventVariant::EventVariant;

@@ -153,10 +153,10 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
   emit(StreamOpened{call, std::move(result), early_bytes});
 }
 
-// Ends the open, unless there is something else to try: this node's own port, the server on the
-// peer's host, or another listener for kAnyAlias.
+// Ends the open, unless there is something else to try: this node's own port, the host of a peer
+// of release 0.4, or another listener for kAnyAlias.
 void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
-  if (reason.code == Errc::kNotServed && (open_own_port(call) || redirect_to_host(call))) return;
+  if (reason.code == Errc::kNotServed && (open_own_port(call) || retry_by_address(call))) return;
   PendingOpen& pending = pending_opens_.at(call);
   if (!pending.search || !pending.search->choice) return complete_open(call, Fail(reason));
   if (pending.id) retire(*std::exchange(pending.id, std::nullopt));
@@ -284,7 +284,7 @@ void Streams::retry_pending_opens(Instant now) {
 }
 
 void Streams::handle_timeout(Instant now) {
-  has_redirected_opens_ = false;
+  has_retries_ = false;
   if (pending_opens_.empty()) return;
   retry_pending_opens(now);
   std::vector<std::uint64_t> expired;
@@ -341,10 +341,13 @@ void Streams::handle_accepted(const StreamId& id, const KcpStreamKey& kcp_stream
 
 void Streams::subscribe(std::string_view channel) {
   subscriptions_.add({KcpStreamKind::kStream, std::string(channel)});
+  if (const auto port = wire::published_port(channel)) published_ports_.insert(*port);
 }
 
 void Streams::unsubscribe(std::string_view channel) {
   subscriptions_.remove({KcpStreamKind::kStream, std::string(channel)});
+  if (const auto port = wire::published_port(channel))
+    (void)published_ports_.extract(*port);  // only one entry
 }
 
 bool Streams::accept(const StreamId& id) {
@@ -379,7 +382,7 @@ void Streams::cancel(std::uint64_t call) {
 }
 
 std::optional<Instant> Streams::next_timeout() const {
-  if (has_redirected_opens_) return Instant();
+  if (has_retries_) return Instant();
   std::optional<Instant> out;
   for (const auto& [call, pending] : pending_opens_) {
     out = earlier(out, pending.deadline);

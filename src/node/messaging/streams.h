@@ -74,18 +74,14 @@ class Streams : Component {
 
   // --- TCP ports (docs/design/ports.md)
 
-  // What carries the TCP of this node's host. A daemon handles each StreamIncoming that has `host`,
-  // and those from other nodes whose wire::PortChannel is by address.
-  enum class HostStack : std::uint8_t { kNone, kUserspace, kKernel };
-  void set_host_stack(HostStack stack) { host_stack_ = stack; }
-  // Lets connections to this node's addresses reach a subscribed port too. Reference-counted.
-  void publish_by_address(std::uint16_t port);
-  void withdraw_by_address(std::uint16_t port);
-  bool is_published_by_address(std::uint16_t port) const { return address_ports_.contains(port); }
-  std::set<std::uint16_t> take_address_ports();
-  // Opens a local stream to such a port for a connection from `caller`, whose identity the server
-  // sees. Errors: kDenied, kNotServed, kLimit.
-  Result<StreamId, Error> open_published(const Id& caller, const Endpoint& to);
+  // Makes the node emit StreamIncoming also for ports that are not published, so that the daemon
+  // can connect them to the servers of its host.
+  void serve_host_ports() { serves_host_ports_ = true; }
+  // Whether the port's channel is subscribed.
+  bool is_published(std::uint16_t port) const { return published_ports_.contains(port); }
+  // Opens a local stream to a published port for a connection from `caller`, whose identity the
+  // server sees. Errors: kDenied, kNotServed, kLimit.
+  Result<StreamId, Error> open_published(const Id& caller, std::uint16_t port);
 
   // --- Node events
 
@@ -132,13 +128,10 @@ class Streams : Component {
   void discard_salvaged(const StreamId& id, Stream& stream);
   std::optional<Error> reset_if_denied(const StreamId& id, const std::string& channel);
   void fail_stream(const StreamId& id, Stream& stream, const Error& reason);
-  void report_ports();
   bool is_served(const std::string& channel) const;
   bool open_own_port(std::uint64_t call);
-  bool redirect_to_host(std::uint64_t call);
-  Result<StreamId, Error> connect_locally(const Id& caller, const Id& callee,
-                                          const std::string& channel,
-                                          const std::optional<Id>& host);
+  bool retry_by_address(std::uint64_t call);
+  Result<StreamId, Error> connect_locally(const Id& caller, const std::string& channel);
 
   Service<NameResolver> names_;
   Service<SessionOpener> opener_;
@@ -150,10 +143,9 @@ class Streams : Component {
   PendingOpens pending_opens_;        // by call
   std::size_t early_bytes_kept_ = 0;  // by all of them; see kEarlyBytesPerNodeMax
   LocalStreams local_{out_, quota_};
-  HostStack host_stack_ = HostStack::kNone;
-  std::map<std::uint16_t, std::size_t> address_ports_;
-  bool has_reported_ports_ = false;    // PortsChanged has been emitted
-  bool has_redirected_opens_ = false;  // they are to be sent now
+  bool serves_host_ports_ = false;
+  std::multiset<std::uint16_t> published_ports_;  // one entry per subscription
+  bool has_retries_ = false;                      // of retry_by_address(), which are due now
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

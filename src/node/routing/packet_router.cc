@@ -35,10 +35,9 @@ void PacketRouter::refuse_packet(Instant now, ConstBytes packet,
       header.protocol == kProtocolTcp && !header.is_fragment && tcp.size() >= kTcpHeaderBytes &&
       (std::to_integer<int>(tcp[kTcpFlagsOffset]) & (kTcpSyn | kTcpAck | kTcpRst)) == kTcpSyn;
   const bool can_use_stream = directory_.find_address(header.source) != nullptr;
-  const ConstBytes response =
-      is_syn && can_use_stream && streams_.is_published_by_address(u16be_at(tcp, 2))
-          ? icmp_.use_stream(packet, header)
-          : icmp_.refused(now, packet, header);
+  const ConstBytes response = is_syn && can_use_stream && streams_.is_published(u16be_at(tcp, 2))
+                                  ? icmp_.use_stream(packet, header)
+                                  : icmp_.refused(now, packet, header);
   if (response.empty()) return;
   const ConstBytes reply = response.subspan(kVnetHeaderBytes);
   send_packet(now, reply, *IpPacket::parse(reply));

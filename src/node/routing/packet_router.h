@@ -36,6 +36,7 @@ class PacketRouter : Component {
   // See the functions of Node with the same names.
   void handle_tun_packet(Instant now, ConstBytes packet);
   void handle_unrouted_packet(Instant now, ConstBytes packet);
+  void refuse_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   // Routes the packets whose lookups have ended.
   void release_packets(Instant now);
   // Call when a route may have changed.
@@ -50,7 +51,6 @@ class PacketRouter : Component {
     wireguard::PeerHandle session;
   };
 
-  void refuse_packet(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   void route_or_reject(Instant now, ConstBytes packet, const dataplane::IpPacket& header);
   // `client` selects the routes of a WireGuard client. It must be a validated source address, since
   // a local program could put any address into its packets.

@@ -187,10 +187,10 @@ TEST_F(EarlyDataTest, ResponseDoesNotWaitForTheFirstWindowUpdate) {
 TEST_F(EarlyDataTest, EarlyAndLaterDataFormOneStream) {
   start_peers();
   loss_ = 0.05;
-  bob().set_host_stack(Streams::HostStack::kUserspace);
+  bob().serve_host_ports();
   for (int round = 0; round < 30; ++round) {
     const ByteVector data = random_bytes(1 + rng_.below(200'000));
-    // Port 81 is not published, so the first attempt is rejected and another goes to the host.
+    // Port 81 is not published, so its stream goes to the host.
     open("bob", rng_.chance(0.5) ? "tcp:80" : "tcp:81", {});
     for (std::size_t offset = 0; offset < data.size() && rng_.chance(0.9);) {
       const auto size = static_cast<std::size_t>(1 + rng_.below(data.size() - offset));
