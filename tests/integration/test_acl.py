@@ -225,7 +225,7 @@ def forwarded(a, b, port):
     """Yields both ends of a connection through `ginnel forward`, or None if it is denied."""
     with contextlib.ExitStack() as stack:
         with b.ns.entered():
-            listener = stack.enter_context(socket.create_server(("127.0.0.1", port)))
+            listener = stack.enter_context(socket.create_server((b.addresses[0], port)))
         output = stack.enter_context(running(a, "forward", "7001", f"{b.name}:{port}"))
         client = stack.enter_context(a.ns.socket(kind=socket.SOCK_STREAM))
         eventually(lambda: client.connect_ex(("127.0.0.1", 7001)) in (0, errno.ECONNRESET))
@@ -275,11 +275,9 @@ class Lab:
     def start_services(self):
         for node in (self.db, self.web):
             os.mkdir(node.dir + ".inbox")
-            for args in (["sub"], ["recv", node.dir + ".inbox"], ["serve", "5432"], ["serve", "22"],
-                         ["reply", "ask.time", "--", "date"], ["reply", "secret", "--", "date"]):
-                output = self.stack.enter_context(running(node, *args))
-                if args[0] == "serve":
-                    eventually(output)
+            for args in (["sub"], ["recv", node.dir + ".inbox"], ["reply", "ask.time", "--", "date"],
+                         ["reply", "secret", "--", "date"]):
+                self.stack.enter_context(running(node, *args))
 
     def apply_policy(self, text, *flags):
         self.hub.cli("policy", "apply", "-", *flags, text=text)

@@ -7,12 +7,12 @@
 The first of each pair has the clients. All have servers, which send their kind and their caller, and then echo.
 """
 import contextlib
+import errno
 import os
+import random
 import re
 import resource
-import select
 import socket
-import struct
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -27,7 +27,7 @@ from support.polling import TIMEOUT, wait_for
 from support.probes import can_ping, family_of
 from support.wireguard_go import WireGuardGo
 
-pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "nft")]
+pytestmark = [pytest.mark.netns, pytest.mark.requires("curl", "nft", "pgrep")]
 
 PORTS = {"listen": 80, "config": 81, "serve": 82, "host": 83}
 LOOPBACK_ONLY, BOTH, CLOSED, TARGET, PROXY = 84, 85, 86, 9000, 1080
@@ -64,11 +64,11 @@ def serve_listener(stack, node, port):
     serve(stack, node.listen(port), "listen", lambda connection: node.whois(connection).name)
 
 
-def run_serve(stack, daemon, port, *options):
-    process = stack.enter_context(daemon.start("serve", str(port), "--to", f"127.0.0.1:{TARGET + 1}", *options,
+def run_serve(stack, daemon, port, *options, target=TARGET + 1):
+    process = stack.enter_context(daemon.start("serve", str(port), "--to", f"127.0.0.1:{target}", *options,
                                                stderr=subprocess.PIPE))
     stack.callback(process.terminate)
-    assert b"exposing" in process.stderr.readline()
+    assert any(b"exposing" in line for line in process.stderr)
 
 
 class Lab:
@@ -167,19 +167,16 @@ def lab(ginnel, api):
         for client, method in (("vpn", "plain"), ("box", "dial"), ("app", "dial")):
             for server in lab.nodes:
                 wait_for(f"{client} knows {server}", lambda: client == server or lab.ask(client, method, server, 80))
+        for server in ("vpn", "vpn2"):
+            wait_for("ports.serve has found its target", lambda: lab.ask("vpn", "plain", server, PORTS["config"]))
         yield lab
-
-
-def is_over_loopback(client, method, server, kind):
-    return method.startswith("plain") and client == server and kind != "host"
 
 
 @pytest.mark.parametrize("client, method", CLIENTS)
 def test_every_server_is_reached(lab, client, method):
     for server, kind in SERVERS:
         caller = {"listen": client, "host": lab.nodes[client].addresses[method == "plain6"]}.get(kind, "127.0.0.1")
-        expected = None if is_over_loopback(client, method, server, kind) else (kind, caller)
-        assert lab.ask(client, method, server, PORTS[kind], 300_000) == expected, (server, kind)
+        assert lab.ask(client, method, server, PORTS[kind], 300_000) == (kind, caller), (server, kind)
 
 
 @pytest.mark.parametrize("client, method", CLIENTS)
@@ -227,49 +224,121 @@ def test_the_firewall_of_the_server_applies(lab, action):
     with firewall(lab.nodes["vpn2"].ns, "input", f"iifname ginnel0 tcp dport 80-83 {action}"):
         for client, method in CLIENTS:
             assert lab.ask(client, method, "vpn2", PORTS["host"]) is None, (client, method)
-            is_by_node = method in ("dial", "forward")
-            assert bool(lab.ask(client, method, "vpn2", PORTS["listen"])) == is_by_node, (client, method)
+            is_stream = client != "vpn" or method in ("dial", "forward")
+            assert bool(lab.ask(client, method, "vpn2", PORTS["listen"])) == is_stream, (client, method)
 
 
-@pytest.mark.parametrize("flags", [0x01, 0x03, 0x10], ids=["fin", "syn-fin", "ack"])
-def test_other_segments_do_not_carry_a_syn_past_the_firewall(lab, exit_stack, flags):
-    """The rule matches only a plain SYN, and the closed port resets the segment that follows it."""
-    source, target = lab.nodes["vpn"], lab.nodes["vpn2"]
-    exit_stack.enter_context(firewall(target.ns, "input", "tcp dport 80 tcp flags & (fin | syn | rst | ack) == syn drop"))
-    with source.ns.entered():
-        client = exit_stack.enter_context(socket.socket())
-        raw = exit_stack.enter_context(socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP))
-    client.setblocking(False)
-    client.connect_ex((target.addresses[0], 80))
-    segment = struct.pack("!HHIIBBHI", client.getsockname()[1], 80, 1, 1, 0x50, flags, 1000, 0)
-    summed = b"".join(socket.inet_aton(node.addresses[0]) for node in (source, target)) + struct.pack("!HH", 6, 20) + segment
-    checksum = -sum(struct.unpack("!16H", summed)) % 0xffff
-    raw.setsockopt(socket.IPPROTO_IP, socket.IP_TOS, 0xfc)
-    raw.sendto(segment[:16] + struct.pack("!HH", checksum, 0), (target.addresses[0], 0))
-    assert lab.ask("vpn", "plain", "vpn2", PORTS["config"])  # takes the same steps, and later
-    responses = []
-    while select.select([raw], [], [], 0)[0]:
-        port, response_flags = struct.unpack("!20xH11xB", raw.recv(1 << 16)[:34])
-        responses += [response_flags] if port == 80 else []
-    assert responses and all(response & 0x04 for response in responses), "only resets"
-
-
-def test_programs_cannot_bypass_the_firewall_of_their_host(lab):
+def test_the_firewall_of_the_client_sees_tcp_but_not_streams(lab):
     with firewall(lab.nodes["vpn"].ns, "output", "oifname ginnel0 meta l4proto tcp reject with tcp reset"):
         for method in ("plain", "proxy", "nc", "dial", "forward"):
-            assert lab.ask("vpn", method, "vpn2", PORTS["host"]) is None, method
-        assert lab.ask("vpn", "plain", "app2", PORTS["listen"]) is None
-    with pytest.raises(lab.api.GinnelError, match="reserved"):
-        lab.nodes["vpn"].api.open_stream("vpn2", f"tcp:{PORTS['host']}/ip4")
+            for server, kind in (("vpn2", "host"), ("box2", "config"), ("app2", "listen")):
+                assert bool(lab.ask("vpn", method, server, PORTS[kind])) == (method in ("dial", "forward")), (method, server)
 
 
-def test_a_listener_does_not_displace_the_server_of_its_host(lab, exit_stack):
+def test_no_tcp_crosses_the_network_to_a_node_without_a_tun_device(lab):
+    """Its lwIP would limit the connection to 64 KiB per round trip. That starts with the first packet that it gets."""
+    for kind in ("listen", "config", "serve"):
+        assert lab.ask("vpn", "plain", "box2", PORTS[kind]) and lab.ask("vpn", "plain6", "box2", PORTS[kind])
+    assert lab.ask("vpn", "plain", "box2", CLOSED) is None
+    assert subprocess.run(["pgrep", "-x", "-P", str(lab.nodes["box2"].daemon.process.pid), "ginnel-tcp"], check=False).returncode == 1
+
+
+def can_bind(node, address, port):
+    with node.ns.socket(family_of(address), socket.SOCK_STREAM) as server:
+        for option in (socket.SO_REUSEADDR, socket.SO_REUSEPORT):
+            server.setsockopt(socket.SOL_SOCKET, option, 1)
+        try:
+            server.bind((address, port))
+            server.listen()
+        except OSError as error:
+            assert error.errno == errno.EADDRINUSE
+            return False
+    return True
+
+
+def test_a_published_port_cannot_be_bound(lab):
     node = lab.nodes["vpn2"]
-    serve_listener(exit_stack, node.api, BOTH)
-    wait_for("the port is published", lambda: lab.ask("vpn", "plain", "vpn2", BOTH))
-    serve_tcp(exit_stack, node.ns, "::", BOTH, "host")
+    for kind in ("listen", "config", "serve"):
+        assert not any(can_bind(node, address, PORTS[kind]) for address in (*node.addresses, "0.0.0.0", "::")), kind
+        assert can_bind(node, "127.0.0.1", PORTS[kind])
+
+
+@pytest.mark.parametrize("address", ["0.0.0.0", "::", 0, 1], ids=["any4", "any6", "own4", "own6"])
+def test_a_port_of_the_host_cannot_be_published(lab, address):
+    node = lab.nodes["vpn2"]
+    with contextlib.ExitStack() as stack:
+        serve_tcp(stack, node.ns, node.addresses[address] if isinstance(address, int) else address, BOTH, "host")
+        with pytest.raises(lab.api.GinnelError, match="in use") as refusal:
+            node.api.listen(BOTH)
+        assert refusal.value.code == lab.api.Code.PORT_BUSY
+        with pytest.raises(NodeFailed, match="E_PORT_BUSY"):
+            node.daemon.cli("serve", str(BOTH))
+        for client in ("vpn", "box", "app"):
+            assert lab.ask(client, "dial", "vpn2", BOTH)[0] == "host"
+    assert all(can_bind(node, address, BOTH) for address in node.addresses), "a failure binds nothing"
+    wait_for("no problem remains", lambda: "E_PORT_BUSY" not in node.daemon.cli("status", "--json"))
+
+
+def test_each_port_has_one_owner_through_random_changes(lab, seed):
+    """A server of the host, a program and `ginnel serve` come and go. Every client reaches the one that came first."""
+    node, rng, holders = lab.nodes["vpn2"], random.Random(seed), {}
+
+    def start(stack, kind):
+        if kind == "host":
+            serve_tcp(stack, node.ns, rng.choice(["::", "0.0.0.0"]), BOTH, "host")
+        elif kind == "listen":
+            serve_listener(stack, node.api, BOTH)
+        else:
+            run_serve(stack, node.daemon, BOTH)
+
+    with contextlib.ExitStack() as cleanup:
+        for _ in range(24):
+            kind = rng.choice(["host", "listen", "serve"])
+            if kind in holders:
+                holders.pop(kind).close()
+                wait_for("the daemon has noticed", lambda: holders or can_bind(node, node.addresses[0], BOTH))
+                wait_for("the program is gone", lambda: kind not in (lab.ask("app", "dial", "vpn2", BOTH) or ()))
+            else:
+                is_free = not holders or "host" not in (kind, *holders)
+                stack = cleanup.enter_context(contextlib.ExitStack())
+                with contextlib.nullcontext() if is_free else pytest.raises((OSError, AssertionError, lab.api.GinnelError)):
+                    start(stack, kind)
+                    holders[kind] = stack
+            for client, method in rng.sample([entry for entry in CLIENTS if entry[1] != "plain6"], 3):
+                answer = lab.ask(client, method, "vpn2", BOTH)
+                assert answer[0] in holders if holders else answer is None, (client, method, holders)
+    wait_for("the port is free", lambda: can_bind(node, node.addresses[0], BOTH))
+
+
+def test_a_configured_entry_lets_the_server_of_the_host_start(lab, exit_stack):
+    node = lab.nodes["vpn2"]
+
+    def configure(entries):
+        node.daemon.cli("config", "set", "ports.serve", entries)
+        node.daemon.cli("config", "reload")
+
+    exit_stack.callback(configure, f"{PORTS['config']} to {TARGET}")
+    configure(f"{PORTS['config']} to {TARGET},88,89")
+    with pytest.raises(lab.api.GinnelError, match="ports.serve"):
+        node.api.listen(88)
+    for _ in range(2):  # it also restarts
+        with contextlib.ExitStack() as stack:
+            serve_tcp(stack, node.ns, "::", 88, "host")
+            wait_for("the entry is reported", lambda: "E_PORT_BUSY" in node.daemon.cli("status", "--json"))
+            for client, method in CLIENTS:
+                assert lab.ask(client, method, "vpn2", 88) == ("host", lab.nodes[client].addresses[method == "plain6"])
+    serve_tcp(exit_stack, node.ns, "127.0.0.1", 89, "config")
+    wait_for("the other entry is published", lambda: lab.ask("vpn", "plain", "vpn2", 89))
+    assert lab.ask("app", "dial", "@any", 89) == ("config", "127.0.0.1")
+
+
+@pytest.mark.parametrize("server", ["vpn2", "box2"])
+def test_a_shared_port_skips_a_program_without_a_server(lab, exit_stack, server):
+    daemon = lab.nodes[server].daemon
+    for target in (CLOSED, TARGET + 1, CLOSED):
+        run_serve(exit_stack, daemon, 90, target=target)
     for client, method in CLIENTS:
-        assert lab.ask(client, method, "vpn2", BOTH)[0] == ("listen" if method in ("dial", "forward") else "host")
+        assert lab.ask(client, method, server, 90, 300_000) == ("serve", "127.0.0.1"), (client, method)
 
 
 @pytest.mark.parametrize("server", ["vpn2", "box2"])
@@ -278,6 +347,14 @@ def test_an_allow_list_applies_to_every_client(lab, exit_stack, server):
     wait_for("the port is published", lambda: lab.ask("box", "proxy", server, 87))
     for client, method in CLIENTS:
         assert bool(lab.ask(client, method, server, 87)) == (client == "box"), (client, method)
+
+
+@pytest.mark.parametrize("allowed", ["vpn", "box"])
+def test_the_own_host_counts_as_its_node_in_an_allow_list(lab, exit_stack, allowed):
+    port = 91 + (allowed == "vpn")
+    run_serve(exit_stack, lab.nodes["vpn"].daemon, port, "--allow", allowed)
+    for client, method in CLIENTS:
+        assert bool(lab.ask(client, method, "vpn", port)) == (client == allowed), (client, method)
 
 
 def test_any_reaches_only_published_ports(lab):
@@ -319,21 +396,21 @@ def memory_limit_bytes():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("server, least_total, shares", [("app2", 1024, 2), ("vpn2", 512, 4), ("box2", 512, 4)])
-def test_plain_tcp_reaches_a_limit_that_follows_memory(lab, exit_stack, server, least_total, shares):
-    """With 12 GiB, one peer gets 2,048 connections to an embedded node, and 1,024 to a daemon."""
+@pytest.mark.parametrize("server", ["app2", "vpn2", "box2"])
+def test_plain_tcp_reaches_a_limit_that_follows_memory(lab, exit_stack, server):
+    """With 12 GiB, one peer gets about 3,100 connections to one port."""
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)
     exit_stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, descriptors)
     resource.setrlimit(resource.RLIMIT_NOFILE, (descriptors[1], descriptors[1]))
-    limit = min(max(memory_limit_bytes() // (3 << 20), least_total), 4096) // shares
+    limit = min(max(memory_limit_bytes() // (3 << 20), 1024), 4096)
     with contextlib.ExitStack() as stack:
         connections = []
-        for _ in range(limit):
-            connections.append(stack.enter_context(lab.connect("vpn", "plain", server, 80)))
-            assert connections[-1].recv(100) == b"listen vpn\n", len(connections)
-        # A daemon drops further SYNs, like a server with a full backlog.
-        with lab.nodes["vpn"].ns.entered(), pytest.raises(ConnectionError if server == "app2" else TimeoutError):
-            socket.create_connection((lab.nodes[server].addresses[0], 80), TIMEOUT if server == "app2" else 2).close()
+        with pytest.raises(ConnectionResetError):
+            while len(connections) < limit:
+                connection = stack.enter_context(lab.connect("vpn", "plain", server, 80))
+                assert connection.recv(100) == b"listen vpn\n", len(connections)
+                connections.append(connection)
+        assert 0.75 * limit < len(connections) < 0.77 * limit
         assert lab.ask("vpn", "plain", "app", 80) and lab.ask("box", "proxy", server, 80)
         for connection in connections:
             connection.sendall(b"x")
@@ -367,15 +444,9 @@ def test_listeners_refuse_wireguard_clients(lab):
         assert lab.ask("phone", "plain", "vpn2", PORTS["host"]) and lab.ask("phone", "plain", "box2", PORTS["config"])
         for server in ("vpn2", "box2", "app2"):
             assert lab.ask("phone", "plain", server, PORTS["listen"]) is None, server
+        assert lab.ask("phone", "plain", "vpn2", PORTS["config"]) is None
     del lab.nodes["phone"]
     assert "refuse WireGuard clients" in lab.nodes["vpn2"].daemon.cli("why", "vpn")
     assert "it refuses UDP, the system's ping, WireGuard clients" in lab.hub.cli("why", "app2")
     for client in ("phone", values["Address"][0].split("/")[0]):
         assert "listeners and embedded nodes refuse" in lab.hub.cli("why", client)
-
-
-def test_plain_tcp_to_a_killed_embedded_node_fails(lab):
-    assert lab.ask("vpn", "plain", "app2", 80)
-    with firewall(lab.nodes["app2"].ns, "input", "meta l4proto { tcp, udp } reject"), \
-            firewall(lab.nodes["app2"].ns, "output", "meta l4proto { tcp, udp } drop", table="silence"):
-        assert lab.ask("vpn", "plain", "app2", 80) is None

@@ -178,9 +178,16 @@ def test_applications_cannot_take_ports_that_they_could_not_bind(machine, exit_s
     for port, name in ((9001, "user"), (9002, "root")):
         start(f"""python3 -c 'import socket, sys; server = socket.create_server(("127.0.0.1", {port})); print("up", file=sys.stderr)
 while True: server.accept()[0].sendall(b"{name}")'""", "up")
-    for port in (80, 8080):
-        start(f"setpriv --reuid {CLIENT_UID} --regid {CLIENT_UID} --groups apps ginnel serve {port} --to 127.0.0.1:9001", "exposing")
-    assert wait_until(lambda: machine.call("ginnel nc hub-a 8080 </dev/null").stdout == "user")
+
+    def serve_as(uid, port):
+        return f"setpriv --reuid {uid} --regid {uid} --groups apps ginnel serve {port} --to 127.0.0.1:9001"
+
+    assert "E_PERMISSION" in machine.call(serve_as(CLIENT_UID, 80)).stderr
     assert "E_REFUSED" in machine.call("ginnel nc hub-a 80 </dev/null").stderr
-    start("ginnel --json serve 8080 --to 127.0.0.1:9002", "exposing")
-    assert [machine.run("ginnel nc hub-a 8080 </dev/null") for _ in range(4)] == ["root"] * 4
+    start(serve_as(CLIENT_UID, 8080), "exposing")
+    start("ginnel serve 8081 --to 127.0.0.1:9002", "exposing")
+    for line in (serve_as(CLIENT_UID + 1, 8080), "ginnel serve 8080", serve_as(CLIENT_UID, 8081)):
+        assert "E_PORT_BUSY" in machine.call(line).stderr, line
+    start(serve_as(CLIENT_UID, 8080) + " --json", "exposing")
+    for port, name in ((8080, "user"), (8081, "root")):
+        assert [machine.run(f"ginnel nc hub-a {port} </dev/null") for _ in range(4)] == [name] * 4

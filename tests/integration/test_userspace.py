@@ -391,18 +391,11 @@ def test_streams_deliver_everything_or_reset(lab):
                 assert data.startswith(received) and (aborts or len(received) == len(data))
 
 
-def test_connections_beyond_the_stream_limit_use_packets(lab):
-    def count_streams():
-        with listen(lab.office.ns) as listener, contextlib.ExitStack() as stack:
-            streams = 0
-            for _ in range(130):
-                stack.enter_context(connect_by_proxy(lab.box, "office", SPARE)).sendall(b"x")
-                server = stack.enter_context(accept(listener))
-                assert server.recv(1) == b"x"
-                streams += uses_stream(server)
-            return streams
-    for _ in range(2):
-        wait_for("all earlier streams are released", lambda: count_streams() == 128)
+def test_many_connections_all_use_streams(lab, exit_stack):
+    listener = exit_stack.enter_context(listen(lab.office.ns))
+    for _ in range(200):
+        exit_stack.enter_context(connect_by_proxy(lab.box, "office", SPARE))
+        assert uses_stream(exit_stack.enter_context(accept(listener)))
 
 
 def test_streams_of_a_dead_peer_are_reset(lab, exit_stack):
@@ -542,14 +535,16 @@ def test_life_of_the_stack_process(lab, exit_stack, kind):
     wait_for("the stack ends with its parent", lambda: process_status(pid).get("State", "Z") == "Z")
 
 
-@pytest.mark.parametrize("victim", ["box", "office"])
-def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim):
+@pytest.mark.parametrize("victim, destination", [("box", PRINTER), ("office", "office"), ("office", "box")])
+def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim, destination):
     node = lab.mesh.node(victim)
-    listener = exit_stack.enter_context(listen(node.ns))
+    if destination == PRINTER:
+        exit_stack.enter_context(accepted_route(lab.box, lab.office, LAN))
+    listener = exit_stack.enter_context(listen(lab.world.sites[0].edge if destination == PRINTER else lab.mesh.node(destination).ns))
 
     def open_connection():
-        client = (connect(lab.office.ns, node.addresses[0], 80) if node is lab.box
-                  else connect_by_proxy(lab.box, "office", SPARE))
+        client = (connect(lab.office.ns, lab.box.addresses[0], 80) if destination == "box"
+                  else connect_by_proxy(lab.box, destination, SPARE))
         return exit_stack.enter_context(client), exit_stack.enter_context(accept(listener))
 
     def send_until_reset(sender):
@@ -569,6 +564,8 @@ def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim):
                 while receiver.recv(1 << 16):
                     pass
         list(sending)
+    if destination == PRINTER:
+        idle[1].sendall(b"x")  # the router's NAT discards the new stack's probe
     assert_reset(*idle)
 
     client, server = open_connection()
