@@ -314,6 +314,27 @@ def test_forwarded_port_works(mixed, client_name, server_name, exit_stack):
         assert target.recv(1) == b"x"
 
 
+@pytest.mark.parametrize("client_name, server_name", [("alice", "bob"), ("bob", "alice")])
+def test_servers_of_the_host_and_published_ports_are_reached(mixed, client_name, server_name, exit_stack):
+    def start(node, *arguments):
+        process = exit_stack.enter_context(node.start(*arguments, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE))
+        exit_stack.callback(process.kill)
+        assert f"{arguments[0]}: ".encode() in process.stderr.readline()
+
+    client, server = getattr(mixed, client_name), getattr(mixed, server_name)
+    start(server, "serve", "8011")
+    start(client, "forward", "8012", f"{server.name}:8010")
+    for bound, dialed in ((("", 8010), ("127.0.0.1", 8012)), (("127.0.0.1", 8011), (server.addresses[0], 8011))):
+        with server.ns.entered():
+            listener = exit_stack.enter_context(socket.create_server(bound))
+        with client.ns.entered():
+            exit_stack.enter_context(socket.create_connection(dialed, TIMEOUT)).sendall(b"early")
+        listener.settimeout(TIMEOUT)
+        far, (caller, _) = listener.accept()
+        exit_stack.enter_context(far).settimeout(TIMEOUT)
+        assert far.recv(5) == b"early" and caller == (bound[0] or client.addresses[0])
+
+
 TRACE = {"traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
 
 
