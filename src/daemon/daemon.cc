@@ -184,6 +184,7 @@ Result<config::ReloadPlan, Error> Daemon::reload() {
   set_log_level(config().log.level);
   web_ui_->configure();
   update_tcp_switch();
+  control_->retry_refused_listeners();
   update_network();
   overlay_dns_.update(tun_addresses());
   if (!config().dns.names) names_.reset();
@@ -701,7 +702,10 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
   if (ports_) std::ranges::copy(ports_->problems(), std::back_inserter(out.conflicts));
   if (control_) {
     std::ranges::copy(published_ports_->problems(), std::back_inserter(out.conflicts));
-    std::ranges::copy(control_->refused_listeners(), std::back_inserter(out.conflicts));
+    for (const Error& error : control_->refused_listeners()) {
+      out.conflicts.push_back({error.code, "an attached program gets no connections: " + error.text,
+                               "free the port, and run `ginnel config reload`"});
+    }
   }
   if (auto names = names_ ? names_->conflict_error() : std::nullopt)
     out.conflicts.push_back(*std::move(names));

@@ -332,6 +332,21 @@ def test_a_configured_entry_lets_the_server_of_the_host_start(lab, exit_stack):
     assert lab.ask("app", "dial", "@any", 89) == ("config", "127.0.0.1")
 
 
+def test_a_port_that_is_taken_during_a_restart_is_reported_and_regained(lab, exit_stack):
+    node = lab.nodes["vpn2"]
+    run_serve(exit_stack, node.daemon, 93)
+    node.daemon.stop()
+    with contextlib.ExitStack() as stack:
+        serve_tcp(stack, node.ns, "::", 93, "host")
+        node.daemon.up()
+        wait_for("the program is reported", lambda: "gets no connections" in node.daemon.cli("status", "--json"))
+    node.daemon.cli("config", "reload")
+    for port, kind in ((93, "serve"), *((port, kind) for kind, port in PORTS.items())):
+        for client, method in (("vpn", "dial"), ("box", "dial"), ("app", "dial"), ("vpn", "plain")):
+            wait_for("the port is back", lambda: (lab.ask(client, method, "vpn2", port) or [None])[0] == kind)
+    assert "gets no connections" not in node.daemon.cli("status", "--json")
+
+
 @pytest.mark.parametrize("server", ["vpn2", "box2"])
 def test_a_shared_port_skips_a_program_without_a_server(lab, exit_stack, server):
     daemon = lab.nodes[server].daemon

@@ -42,6 +42,7 @@ class Broker {
   bool execute(Instant now, ClientId id, const Command& command);
   void handle(Instant now, const node::Event& event);
   const StreamBroker& streams() const { return streams_; }
+  void retry_refused_listeners() { streams_.retry_refused(); }
   node::LookupWaiter& lookups() { return lookups_; }
 
  private:

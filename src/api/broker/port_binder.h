@@ -8,7 +8,8 @@ namespace ginnel::broker {
 
 class PortBinder {
  public:
-  // Called before the port's first listener is added. Errors: kPortBusy, kPermission, kInternal.
+  // Called before the port's first listener is added. Errors: kPortBusy, kPermission, kLimit,
+  // kInternal.
   virtual Result<void, Error> bind(std::uint16_t port) = 0;
   // Called when its last listener is gone.
   virtual void release(std::uint16_t port) = 0;

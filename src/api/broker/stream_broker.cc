@@ -52,6 +52,13 @@ std::vector<Error> StreamBroker::refusals() const {
   return out;
 }
 
+void StreamBroker::retry_refused() {
+  for (const auto& [key, refused] : std::exchange(refusals_, {})) {
+    listener_quota_.remove(key.client);
+    (void)apply(key.client, StreamListen{key.number, refused.channel});
+  }
+}
+
 // --- Opening
 
 void StreamBroker::open(Instant now, ClientId client, const Call& call) {

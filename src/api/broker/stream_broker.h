@@ -50,8 +50,9 @@ class StreamBroker {
   bool is_served(const std::string& channel) const { return listeners_.contains(channel); }
   // Returns why the client's listener on a port gets no connections.
   std::optional<Error> refusal(ClientId client, const std::string& channel) const;
-  // Likewise for all clients. A refused listener stays so until its client removes it.
+  // Likewise for all clients. A refused listener stays so until retry_refused().
   std::vector<Error> refusals() const;
+  void retry_refused();
 
  private:
   struct Key {

@@ -67,6 +67,7 @@ class ApiRouter {
 
   // Why attached programs have listeners that get no connections.
   std::vector<Error> refused_listeners() const { return broker_.streams().refusals(); }
+  void retry_refused_listeners() { broker_.retry_refused_listeners(); }
 
  private:
   using json = nlohmann::json;

@@ -33,6 +33,9 @@ class ControlSocket {
   std::vector<Error> refused_listeners() const {
     return api_ ? api_->refused_listeners() : std::vector<Error>();
   }
+  void retry_refused_listeners() {
+    if (api_) api_->retry_refused_listeners();
+  }
 
  private:
   Result<void, Error> listen();

@@ -4,6 +4,7 @@
 
 #include "base/problems.h"
 #include "io/clock.h"
+#include "io/linux/descriptor_limit.h"
 #include "node/messaging/streams.h"
 #include "node/node.h"
 #include "proto/wire/port_stream.h"
@@ -57,6 +58,10 @@ void PublishedPorts::report(std::uint16_t port, const std::string& context, Erro
 
 Result<void, Error> PublishedPorts::bind(std::uint16_t port) {
   if (served_.contains(port)) return Fail(port_in_use_error(port, "ports.serve"));
+  if (tun_ && io::spare_descriptors() == 0) {
+    return Fail(Error{Errc::kLimit, "the daemon has no file descriptors left for another port",
+                      "publish fewer ports"});
+  }
   return open(port);
 }
 
@@ -212,7 +217,11 @@ void PublishedPorts::handle_probe(std::uint16_t port) {
   if (is_own_echo) entry.probe->reset_on_close();
   const bool is_listening = entry.probe->is_connected() && !is_own_echo;
   end_probe(entry);
-  if (!is_listening) return;
+  if (!is_listening) {
+    if (!std::exchange(entry.has_logged_wait, true))
+      spdlog::info("ports.serve: port {} waits until {} listens", port, entry.target.text());
+    return;
+  }
   publish(port, entry);
   report_targets();
 }

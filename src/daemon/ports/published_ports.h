@@ -38,6 +38,7 @@ class PublishedPorts final : public broker::PortBinder {
     Endpoint target;
     enum class State : std::uint8_t { kWaiting, kPublished, kFailed } state = State::kWaiting;
     std::optional<io::TcpStream> probe{};  // of the target, while waiting
+    bool has_logged_wait = false;
   };
 
   Result<void, Error> open(std::uint16_t port);

@@ -57,9 +57,13 @@ Result<void, Error> TcpSwitch::open_stack() {
                       [this](io::Ready) { forward_from_stack(); });
 }
 
-// Any thread. A full queue drops the packet, which TCP then repeats.
+// Any thread. A flood must leave space in the control loop's queue for the local API, so further
+// SYNs are dropped, and TCP repeats them.
 void TcpSwitch::offer_syn(ByteVector syn) {
-  options_.control_loop.post([this, packet = std::move(syn)] {
+  if (offered_syns_ >= io::EventLoop::kPostedMax / 2) return drops_.count(Drop::kQueueFull);
+  ++offered_syns_;
+  options_.control_loop.post_unbounded([this, packet = std::move(syn)] {
+    --offered_syns_;
     if (!options_.takes_syn(packet)) return;
     if (options_.tun) {
       loop_->post([this, packet] { stack_->accept(packet); });

@@ -110,7 +110,8 @@ class TcpSwitch final : Overlay {
   DropCounters drops_;
   std::unique_ptr<StackProcess> stack_;
   std::shared_ptr<forwarding::PacketDiverter> diverter_;
-  TunBridge* bridge_ = nullptr;  // diverter_, if there is a TUN device
+  TunBridge* bridge_ = nullptr;               // diverter_, if there is a TUN device
+  std::atomic<std::size_t> offered_syns_{0};  // that wait in the control loop
   // Only the TCP switch's thread uses the following members.
   Settings settings_;
   std::map<std::uint16_t, Endpoint> served_;
