@@ -2,6 +2,7 @@
 import contextlib
 import os
 import shutil
+import socket
 import tempfile
 
 import pytest
@@ -23,6 +24,9 @@ def tcp_traffic(lab):
     """Fails if the connection is reset or corrupted."""
     near, far = connect(lab.alice, lab.bob)
     with near, far:
+        # After losses, the kernel's BBR can hold one direction at a few kB/s for many seconds, even without a tunnel.
+        for end in (near, far):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
         flows = [Flow(near, far), Flow(far, near)]
         yield flows
         for flow in flows:
