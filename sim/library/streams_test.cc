@@ -141,6 +141,7 @@ TEST_F(SimulatedStreams, IdleReaderFailsOnlyWhenItsWriterIsGone) {
   write(10);
   EXPECT_EQ(flush(), "ok");
   set_links({.loss = 1});
+  net_.run_for(15min);
   EXPECT_EQ(read_to_end(), "E_UNREACHABLE");
   EXPECT_EQ(read_, written_);
 }

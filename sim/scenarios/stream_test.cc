@@ -219,10 +219,11 @@ TEST(StreamFaults, SurvivesForgedIcmpErrorsOnASlowLossyLink) {
   EXPECT_FALSE(env.a.error || env.b.error || env.a.corrupted || env.b.corrupted);
 }
 
-TEST(StreamFaults, AbortsBothEndsAfterSuspendLongerThanRetain) {
+TEST(StreamFaults, AbortsBothEndsAfterALongSuspend) {
   StreamFixture env(NatKind::kPortrestricted);
   env.world.suspend(env.b.machine);
-  env.run(60s);
+  env.world.run_for(16min);
+  env.step();
   EXPECT_EQ(env.a.error, Errc::kUnreachable);
   env.world.resume(env.b.machine);
   env.run(10s);

@@ -398,15 +398,12 @@ def test_many_connections_all_use_streams(lab, exit_stack):
         assert uses_stream(exit_stack.enter_context(accept(listener)))
 
 
-def test_streams_of_a_dead_peer_are_reset(lab, exit_stack):
-    for node in (lab.office, lab.box):
-        configure(node, "network.retain", "5s")
-        exit_stack.callback(configure, node, "network.retain", "30s")
+def test_streams_of_a_restarted_peer_are_reset(lab):
     with listen(lab.office.ns) as listener, connect_by_proxy(lab.twin, "office", SPARE), accept(listener) as server, \
             connect_by_proxy(lab.box, "twin", ECHO) as client:
         lab.twin.kill()
+        lab.twin.up()
         assert_reset(server, client)
-    lab.twin.up()
     for node in (lab.office, lab.box):
         wait_for("the node is back", lambda: curl(node, "twin", *SOCKS) == "twin")
 

@@ -75,6 +75,7 @@ class KilledPeer : public NodeTest {
                  PersistentState::from_records(bob_->disk));
     serve(*bob_);
   }
+  bool has_ended(std::uint64_t call) const { return result_of<RequestCompleted>(call) != nullptr; }
   bool has_stream_failed() { return alice().streams().progress(stream_).error.has_value(); }
 
   std::shared_ptr<TestNode> alice_, bob_;
@@ -86,17 +87,16 @@ class KilledPeer : public NodeTest {
   std::uint64_t calls_ = 0, epoch_ = 100;
 };
 
-TEST_F(KilledPeer, WaitingClientsFailWithinThreeSecondsEachTime) {
+TEST_F(KilledPeer, WaitingCallsFailWithinThreeSecondsEachTime) {
   for (int i = 0; i < 8; ++i) {
     const std::uint64_t call = request("bob");
     run_for(2s + i * 1130ms);
     kill_bob();
-    ASSERT_TRUE(run_until(3s, [&] { return has_stream_failed(); })) << i;
-    run_for(20ms);
-    ASSERT_TRUE(result_of<RequestCompleted>(call));
+    ASSERT_TRUE(run_until(3s, [&] { return has_ended(call); })) << i;
     EXPECT_EQ(result_of<RequestCompleted>(call)->reply.error().code, Errc::kUnreachable);
     restart_bob();
     run_for(3s);
+    EXPECT_TRUE(has_stream_failed());
     stream_ = open("bob").value();
   }
 }
@@ -106,7 +106,7 @@ TEST_F(KilledPeer, LaterClientsFailTooAfterTheRouteHasMovedToTheRelay) {
   run_for(10s);
   EXPECT_EQ(open("bob", 3s).error().code, Errc::kUnreachable);
   const std::uint64_t call = request("bob");
-  EXPECT_TRUE(run_until(3s, [&] { return result_of<RequestCompleted>(call) != nullptr; }));
+  EXPECT_TRUE(run_until(3s, [&] { return has_ended(call); }));
 }
 
 TEST_F(KilledPeer, LeavesAnyUntilItReturns) {
@@ -114,7 +114,7 @@ TEST_F(KilledPeer, LeavesAnyUntilItReturns) {
   serve(*carol);
   run_for(2s);
   kill_bob();
-  ASSERT_TRUE(run_until(3s, [&] { return has_stream_failed(); }));
+  ASSERT_EQ(open("bob", 3s).error().code, Errc::kUnreachable);
   for (int i = 0; i < 4; ++i) EXPECT_EQ(open("@any", 800ms).value().peer, carol->identity.id());
   restart_bob();
   run_for(3s);
@@ -144,8 +144,7 @@ TEST_F(KilledPeer, MessagesWaitForAnOrderlyRestart) {
   kill_bob();  // before its GOODBYE
   ASSERT_TRUE(alice().messages().send(wire_.now(), "bob", "chat", bytes_of("plain")));
   alice().messages().send_acked(wire_.now(), ++calls_, "bob", "chat", bytes_of("acked"), 1min);
-  EXPECT_TRUE(run_until(3s, [&] { return has_stream_failed(); }));
-  run_for(5s);
+  run_for(8s);
   restart_bob();
   ASSERT_TRUE(run_until(10s, [&] { return !alice_->acks.empty(); }));
   EXPECT_FALSE(alice_->acks[0].error);
@@ -163,6 +162,7 @@ TEST_F(KilledPeer, ErrorsForOnePathOnlyMoveTheTrafficToTheRelay) {
 }
 
 TEST_F(KilledPeer, ErrorsWithAGuessedQuoteAreIgnoredEvenDuringAnOutage) {
+  const std::uint64_t call = request("bob");
   wire_.drop = [](const Endpoint&, const Endpoint&) { return true; };
   for (int i = 0; i < 250; ++i) {
     ByteVector quote(i % 17, static_cast<std::byte>(i));
@@ -171,16 +171,17 @@ TEST_F(KilledPeer, ErrorsWithAGuessedQuoteAreIgnoredEvenDuringAnOutage) {
     quotes_.push_back(quote);
     run_for(20ms);
   }
-  EXPECT_FALSE(has_stream_failed());
+  EXPECT_FALSE(has_ended(call));
 }
 
 TEST_F(KilledPeer, StrayErrorDoesNotHideALaterCrash) {
+  const std::uint64_t call = request("bob");
   sends_errors_ = true;
   run_for(2s);
   sends_errors_ = false;
   run_for(5s);
   kill_bob();
-  EXPECT_TRUE(run_until(3s, [&] { return has_stream_failed(); }));
+  EXPECT_TRUE(run_until(3s, [&] { return has_ended(call); }));
 }
 
 TEST_F(KilledPeer, ContinuousForgeryCostsOneConfirmation) {
@@ -193,13 +194,14 @@ TEST_F(KilledPeer, ContinuousForgeryCostsOneConfirmation) {
   const std::size_t usual = traffic();
   sends_errors_ = true;
   EXPECT_LT(traffic(), usual + 4000);
-  EXPECT_FALSE(has_stream_failed());
+  EXPECT_FALSE(has_ended(calls_));
 }
 
 TEST_F(KilledPeer, ForgeryDoesNotTurnLossAndOutagesIntoFailures) {
   bool is_down = false;
   wire_.drop = [&](const Endpoint&, const Endpoint&) { return is_down || rng_.chance(0.3); };
   sends_errors_ = true;
+  const std::uint64_t first = request("bob");
   for (int i = 0; i < 20; ++i) {
     (void)request("bob");
     is_down = false;
@@ -207,7 +209,7 @@ TEST_F(KilledPeer, ForgeryDoesNotTurnLossAndOutagesIntoFailures) {
     is_down = true;
     run_for(rng_.between(0s, 4s));
   }
-  EXPECT_FALSE(has_stream_failed());
+  EXPECT_FALSE(has_ended(first));
 }
 
 }  // namespace

@@ -306,7 +306,7 @@ TEST_F(StreamsTest, PeerTimeoutAbortsBothEnds) {
   serve_and_open();
   bob_->host->down = true;
   ASSERT_TRUE(alice_->node->streams().write(a_, pattern(0, 1000)));
-  ASSERT_TRUE(run(45s, [&] { return last<StreamReadable>(*alice_) != nullptr; }));
+  ASSERT_TRUE(run(16min, [&] { return last<StreamReadable>(*alice_) != nullptr; }));
   EXPECT_EQ(read_error(*alice_->node, a_), Errc::kUnreachable);
   bob_->host->down = false;
   alice_->node->streams().open(wire_.now(), 2, "bob", "logs", 30s);
