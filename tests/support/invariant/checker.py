@@ -26,18 +26,21 @@ class Limits(NamedTuple):
     recovery: float  # for every wait to end, and for traffic to flow again
 
 
-def unfinished(history):
-    """The violations that may still go away while the programs run."""
+def unfinished(history, lost=frozenset()):
+    """The violations that may still go away while the programs run. Leaves out the open streams of the nodes in `lost`."""
+    excused = [command for program in history.programs.values() for command in program.commands
+               if lost and command.verb == "stream" and {program.node, command.target} & {*lost, "@any"}]
     for command in history.commands:
         if command.verb == "send_durable" and command.result == "OK" and is_overdue(history, command):
             yield "a durable message was neither handled nor reported as expired", command
     for program in history.programs.values():
         if program.was_killed:
             continue
-        if program.open_readers and not program.close:
+        readers = sum(command.target in (program.node, "@any") and not command.first("read") for command in excused)
+        if program.open_readers > readers and not program.close:
             yield "a stream's reader is still waiting", program
         for command in program.commands:
-            if not command.result and not (command.first("opened") and program.close):
+            if not command.result and not (command.first("opened") and (program.close or command in excused)):
                 yield f"{command.verb} has not ended", command
             elif is_accepted(command) and not command.first("received") and not command.first("undelivered"):
                 yield f"{command.verb} was neither delivered nor reported", command

@@ -12,10 +12,13 @@ CHANNELS = {"send": "data", "send_acked": "data", "send_master": "data", "publis
             "request_waiting": "work", "stream": "pipe", "send_durable": "data"}
 # Clocks jump ahead by this many seconds after enrollment. A slow clock would reject younger certificates.
 CERTIFICATE_AGE = 3600
+STREAM_SILENCE = 15 * 60
 
 
 class Cluster(abc.ABC):
     """A node named "hub" and its peers, each of which runs one worker at a time. Times are in seconds."""
+
+    has_virtual_time = False
 
     def __init__(self, nodes, limits):
         self.nodes, self.limits, self.history = list(nodes), limits, History()
@@ -69,8 +72,15 @@ class Cluster(abc.ABC):
 
     def check(self, other_violations=()):
         """Lets every wait end, closes all programs and checks the history."""
-        self.wait_until(lambda: not any(checker.unfinished(self.history)), interval=1)
-        found = [*other_violations, *checker.unfinished(self.history)]  # closing would hide these
+        # Only silence ends the streams of a node that never returns, which takes too long in real time.
+        lost = {node for node, program in self.programs.items() if not program.is_running}
+        lost |= {fault.node for fault in self.history.faults if fault.kind == "revoked"}
+        self.wait_until(lambda: not any(checker.unfinished(self.history, lost)), interval=1)
+        found = [*other_violations, *checker.unfinished(self.history, lost)]  # closing would hide these
+        if self.has_virtual_time and any(checker.unfinished(self.history)):
+            self.sleep(STREAM_SILENCE)
+            self.wait_until(lambda: not any(checker.unfinished(self.history)), interval=1)
+            found += checker.unfinished(self.history)
         for node, program in self.programs.items():
             if program.is_running:
                 self.close(node)

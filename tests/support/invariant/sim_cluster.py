@@ -8,6 +8,8 @@ from support.invariant.cluster import CERTIFICATE_AGE, Cluster, FaultInjection
 class SimCluster(Cluster, FaultInjection):
     has_slow_links = True
 
+    has_virtual_time = True
+
     def __init__(self, artifact, exit_stack, peers, seed, retain=30, watch_limit=256):
         super().__init__(["hub", *peers], Limits(retain, discovery=15, lateness=3, recovery=120))
         self._simulator = exit_stack.enter_context(subprocess.Popen(
