@@ -21,7 +21,8 @@ ginnel_module(sim_nodes NODE
   TESTS scenarios/load_test.cc scenarios/node_schedule_test.cc checkers/request_checker_test.cc
     scenarios/resume_test.cc scenarios/stall_test.cc scenarios/stream_test.cc
     chaos/stream_traffic_test.cc scenarios/whole_node_test.cc mesh/mesh_test.cc mesh/idle_test.cc
-    scale/hub_scale_test.cc scale/work_test.cc scenarios/durable_test.cc)
+    scale/hub_scale_test.cc scale/work_test.cc scenarios/durable_test.cc
+    scenarios/stream_outage_test.cc)
 
 ginnel_test(sim_overload_test NODE SOURCES scale/overload_test.cc
   DEPS ginnel::sim_nodes ginnel_crypto_memo)

@@ -12,10 +12,10 @@
 /// Otherwise the stream is reset. Node::flush() and Node::close() wait for written data and report
 /// its loss, whether or not a handle remains.
 ///
-/// Streams survive path changes, roaming and hub outages. They fail if the peer restarts, leaves,
-/// or is unresponsive for network.retain. The data that this node has acknowledged stays readable,
-/// followed by the end of stream if it is complete, and by the error otherwise. Handlers and their
-/// captures, which may include the stream itself, stay alive until both directions have ended.
+/// Streams survive path changes, roaming and outages. They fail if the peer restarts, leaves, or is
+/// silent for 15 minutes. The data that this node has acknowledged stays readable, followed by the
+/// end of stream if it is complete, and by the error otherwise. Handlers and their captures, which
+/// may include the stream itself, stay alive until both directions have ended.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/export.h>

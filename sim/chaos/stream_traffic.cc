@@ -157,10 +157,10 @@ void StreamTraffic::check_server_abort(const ServerKey& key, const Server& serve
               server.last_received);
 }
 
-// Reports a violation unless the remote end has already closed or was silent for Config::retain, or
+// Reports a violation unless the remote end has already closed or was silent for too long, or
 // a clone may have replaced either end.
 void StreamTraffic::check_abort(const Pair& pair, bool remote_is_open, Instant last_received) {
-  if (!remote_is_open || world_.now() - last_received >= node::Config().retain) return;
+  if (!remote_is_open || world_.now() - last_received >= node::kStreamSilenceMax) return;
   for (const MachineId end : {pair.first, pair.second}) {
     if (takeovers_ && takeovers_->allows_takeover(end)) return;
   }

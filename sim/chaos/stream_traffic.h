@@ -9,7 +9,7 @@
 //   streams.finish_all();            // all must close cleanly before World::finish()
 //
 // Checks that data arrives intact, in order and before EOF, and that a stream aborts only after a
-// crash, a permitted takeover by a clone, or Config::retain of silence.
+// crash, a permitted takeover by a clone, or kStreamSilenceMax of silence.
 #pragma once
 #include <map>
 #include <set>

@@ -188,11 +188,8 @@ TEST(StreamFaults, SurvivesMtuDrop) {
   env.expect_complete();
 }
 
-TEST(StreamFaults, SurvivesSuspendShorterThanRetain) {
+TEST(StreamFaults, SurvivesSuspend) {
   StreamFixture env(NatKind::kPortrestricted);
-  for (const StreamPeer* end : {&env.a, &env.b}) {
-    env.network.node(end->machine)->change_settings({.retain = 120s});
-  }
   env.world.suspend(env.b.machine);
   env.run(60s);
   env.world.resume(env.b.machine);

@@ -43,7 +43,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
   coordination_ =
       std::make_unique<Coordination>(state, *messaging_, records, epoch, std::move(election_rng),
                                      std::move(lock_rng), state.rng.fork("kv"));
-  members_ = std::make_unique<Members>(state, records, *paths_, hub_.get());
+  members_ = std::make_unique<Members>(state, records, messaging_->streams(), *paths_, hub_.get());
   routing_ = std::make_unique<Routing>(state, records, messaging_->streams(), *paths_,
                                        coordination_->election, *members_);
   admin_ = std::make_unique<Admin>(state, records, routing_->access.network(),

@@ -64,7 +64,7 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"network.resolve_timeout",
                    "How long a message waits for an unknown peer name to appear, up to 10m."},
     KeyDescription{"network.retain",
-                   "How long messages and streams wait for an unresponsive peer, from 1s to 10m."},
+                   "How long messages wait for an unresponsive peer, from 1s to 10m."},
     KeyDescription{
         "network.ignore_unreadable",
         "For emergencies: the override code of E_UNREADABLE. Needs local [[allow]] rules."},

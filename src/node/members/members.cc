@@ -5,7 +5,8 @@
 
 namespace ginnel::node {
 
-Members::Members(NodeState& state, RecordService& records, Paths& paths, Hub* hub)
+Members::Members(NodeState& state, RecordService& records, const Streams& streams, Paths& paths,
+                 Hub* hub)
     : admission(state.context(), state.trust, state.directory, records, leases_of(hub),
                 registrar_of(hub), paths.hub_client),
       cluster(state.context(), state.identity, state.trust),
@@ -13,7 +14,7 @@ Members::Members(NodeState& state, RecordService& records, Paths& paths, Hub* hu
                 paths.manager),
       health(state.context()),
       reaper(state.context(), state.trust.pins(), state.directory, state.handshakes,
-             registrar_of(hub), leases_of(hub), paths.hub_client, cluster),
+             registrar_of(hub), leases_of(hub), paths.hub_client, cluster, streams),
       self_(state.self),
       rng_(state.rng) {}
 

@@ -17,7 +17,7 @@ class Paths;
 class Members {
  public:
   // `hub` is null unless this node is a hub.
-  Members(NodeState& state, RecordService& records, Paths& paths, Hub* hub);
+  Members(NodeState& state, RecordService& records, const Streams& streams, Paths& paths, Hub* hub);
   // `is_only_node` means that no other node can exist yet.
   void start(Instant now, const PersistentState& stored, bool is_only_node);
 

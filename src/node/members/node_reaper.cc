@@ -2,6 +2,7 @@
 
 #include "node/hub/lease_issuer.h"
 #include "node/hub/registrar.h"
+#include "node/messaging/streams.h"
 
 namespace ginnel::node {
 namespace {
@@ -21,6 +22,8 @@ bool NodeReaper::is_listed(const Id& id) const {
 bool NodeReaper::is_present(Instant now, const Id& id) const {
   // A peer without a hub cannot tell who is online.
   if (is_listed(id) || (!config_.hub && !hub_client_.has_online_hub())) return true;
+  // Streams outlast an outage, unless a successor is waiting. A hub must free the name on time.
+  if (!config_.hub && !awaited_.contains(id) && streams_.has_open(id)) return true;
   const Session* session = find(id);
   const auto last_activity = session ? session->last_activity() : std::nullopt;
   return last_activity && now - *last_activity <= kSweepInterval;

@@ -14,6 +14,7 @@ namespace ginnel::node {
 
 class LeaseIssuer;
 class Registrar;
+class Streams;
 
 /// How long an ephemeral node can be offline before it is forgotten.
 inline constexpr Nanoseconds kEphemeralTimeout = 60s;
@@ -22,7 +23,7 @@ class NodeReaper final : Component, public PinReclaimer {
  public:
   NodeReaper(const NodeContext& context, Pins& pins, Directory& nodes, HandshakeHistory& handshakes,
              Registrar* registrar, LeaseIssuer* leases, const HubClient& hub_client,
-             GossipCluster& cluster)
+             GossipCluster& cluster, const Streams& streams)
       : Component(context),
         session_control_(context.services.session_control),
         observer_(context.services.observer),
@@ -32,7 +33,8 @@ class NodeReaper final : Component, public PinReclaimer {
         registrar_(registrar),
         leases_(leases),
         hub_client_(hub_client),
-        cluster_(cluster) {}
+        cluster_(cluster),
+        streams_(streams) {}
 
   void reclaim_for(Instant now, const PeerRecord& claimant) override;
   void reclaim_if_stopped(Instant now, const std::string& name) override;
@@ -68,6 +70,7 @@ class NodeReaper final : Component, public PinReclaimer {
   LeaseIssuer* const leases_;   // null unless this node is a hub
   const HubClient& hub_client_;
   GossipCluster& cluster_;
+  const Streams& streams_;
   std::map<Id, Tracked> tracked_;  // ephemeral nodes that are pinned, or were until recently
   std::set<Id> released_;          // unpinned; forgotten at the next timeout
   std::set<Id> contested_;         // ephemeral nodes that kept their pins because they were listed

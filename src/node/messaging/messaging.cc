@@ -243,23 +243,36 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
     state.peer_timeout.tick(now, last_useful_activity(sessions_, session), state.awaits_peer);
 }
 
-// A peer times out after Config::retain of silence while an application depends on it. With nothing
-// to retransmit, only a probe distinguishes a dead peer from a quiet one.
+// Parcels fail each time that the peer has been silent for another Config::retain. With nothing to
+// retransmit, only a probe distinguishes a dead peer from a quiet one.
 void Messaging::check_peer_timeout(Instant now, Session& session) {
   PeerTimeout& timeout = session.messages.peer_timeout;
   if (now < *timeout.next_tick()) return;
+  const Nanoseconds before = timeout.elapsed();
   timeout.tick(now, last_useful_activity(sessions_, session), awaits_peer(session));
-  if (timeout.elapsed() >= config_.retain) return handle_peer_timeout(now, session);
-  const bool needs_probe = timeout.next_tick() && session.is_ready() &&
+  const Nanoseconds silence = timeout.elapsed();
+  if (silence / config_.retain > before / config_.retain) {
+    if (session.id) subscriptions_.report_silence(now, *session.id, now);
+    sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut,
+                             silence_error(session, "network.retain"));
+  }
+  if (silence >= kStreamSilenceMax) {
+    timeout.stop();
+    return streams_.fail_all(session, silence_error(session, "15 minutes"));
+  }
+  // An outage can outlast the keys, and would let the node become idle and back off from its hubs.
+  if (silence >= config_.retain / 3 && session.id && streams_.has_open(*session.id))
+    (void)opener_->ensure_session(now, *session.id);
+  const bool needs_probe = timeout.next_tick() && session.is_ready() && session.has_key_pair &&
                            !session.messages.has_unacknowledged() &&
-                           timeout.elapsed() + PeerTimeout::kTickInterval >= config_.retain / 6;
+                           silence + PeerTimeout::kTickInterval >= config_.retain / 6;
   if (needs_eager_probe(now, session) || needs_probe)
     sessions_.push_frame(session, wire::Ping{.id = kLivenessProbeId});
 }
 
 // The host of a killed process answers packets with an ICMP error, which is how we learn of the
-// crash. A client that only waits for its server sends no packets, so it probes on each tick. To
-// save traffic, metered nodes and connections that have long been idle do not.
+// crash. A caller that only waits for its reply sends no packets, so it probes on each tick. To
+// save traffic, metered nodes and calls that have long been waiting do not.
 bool Messaging::needs_eager_probe(Instant now, Session& session) {
   if (session.messages.eager_ticks == 0) return false;
   --session.messages.eager_ticks;
@@ -268,9 +281,10 @@ bool Messaging::needs_eager_probe(Instant now, Session& session) {
 }
 
 bool Messaging::has_callers(const Session& session) {
-  return session.id && (streams_.has_open(*session.id) || sender_.has_calls_to(*session.id));
+  return session.id && (streams_.is_opening(*session.id) || sender_.has_calls_to(*session.id));
 }
 
+// An outage can look the same, so established streams are not affected.
 void Messaging::handle_peer_gone(Instant now, Session& session) {
   const Peer* peer = directory_.find(*session.id);
   const std::string name = peer ? peer->record.name : std::string("the peer");
@@ -279,23 +293,18 @@ void Messaging::handle_peer_gone(Instant now, Session& session) {
                      Remedy::kDiagnosePeer,
                      {name}};
   subscriptions_.selector().set_liveness(now, *session.id, Liveness::kGone);
-  streams_.fail_all(session, reason);
   // A peer that has sent GOAWAY may be restarting, so the opens keep waiting for it.
   if (!session.messages.is_peer_stopping) streams_.fail_opens_to(*session.id, reason);
   sender_.handle_peer_gone(session, reason);
 }
 
-void Messaging::handle_peer_timeout(Instant now, Session& session) {
+Error Messaging::silence_error(const Session& session, std::string_view limit) const {
   const Peer* peer = session.id ? directory_.find(*session.id) : nullptr;
   const std::string name = peer ? peer->record.name : std::string("the peer");
-  const char* cause = sessions_.is_signaling_only(session)
-                          ? " has no direct path, and the hub does not relay traffic"
-                          : " did not respond within network.retain";
-  const Error reason{Errc::kUnreachable, name + cause, Remedy::kDiagnosePeer, {name}};
-  session.messages.peer_timeout.stop();
-  if (session.id) subscriptions_.report_silence(now, *session.id, now);
-  streams_.fail_all(session, reason);
-  sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut, reason);
+  const std::string cause = sessions_.is_signaling_only(session)
+                                ? " has no direct path, and the hub does not relay traffic"
+                                : " did not respond within " + std::string(limit);
+  return {Errc::kUnreachable, name + cause, Remedy::kDiagnosePeer, {name}};
 }
 
 void Messaging::handle_timeout(Instant now) {

@@ -2,8 +2,9 @@
 // streams (channels/). See docs/design/messaging.md.
 //
 // It connects MessageSender, MessageReceiver and Streams to the sessions, and guarantees that no
-// wait outlasts the peer. When a peer restarts, is killed, is rejected, or is silent for
-// Config::retain, each stream and parcel that depends on it fails or is routed again.
+// wait outlasts the peer. When a peer restarts or is rejected, each stream and parcel that depends
+// on it fails or is routed again. Silence has that effect on parcels after Config::retain, and on
+// streams after kStreamSilenceMax.
 #pragma once
 #include "node/messaging/message_sender.h"
 #include "node/messaging/pings.h"
@@ -20,6 +21,7 @@ class Messaging : Component {
   // `epoch` identifies this incarnation.
   Messaging(const NodeContext& node, std::uint64_t epoch)
       : Component(node),
+        opener_(node.services.opener),
         buffers_{node.sessions.window_budget()},
         ids_(epoch),
         subscriptions_(node),
@@ -83,9 +85,9 @@ class Messaging : Component {
   std::vector<Session*> sessions_with_channels() const;
   void handle_budget_freed(Session& session);
 
-  // Returns true if an application has an open stream or an unanswered call with the peer.
+  // Returns true if an application waits for the peer to answer a call or to accept a stream.
   bool has_callers(const Session& session);
-  // Fails those, because the peer's process has died. See CrashDetector.
+  // Fails those, because the peer's process seems to have died. See CrashDetector.
   void handle_peer_gone(Instant now, Session& session);
 
   void update_peer_timeout(Instant now, Session& session);
@@ -105,8 +107,9 @@ class Messaging : Component {
   bool awaits_peer(const Session& session) const;
   void check_peer_timeout(Instant now, Session& session);
   bool needs_eager_probe(Instant now, Session& session);
-  void handle_peer_timeout(Instant now, Session& session);
+  Error silence_error(const Session& session, std::string_view limit) const;
 
+  Service<SessionOpener> opener_;
   const SharedBuffers buffers_;
   MemoryBudget budget_{kNodeBudgetBytes, kReceiveReserveBytes, &buffers_};
   MessageIds ids_;

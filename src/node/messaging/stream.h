@@ -10,6 +10,10 @@
 
 namespace ginnel::node {
 
+// An established stream outlasts this much silence of its peer. Linux retransmits TCP about as
+// long.
+inline constexpr Nanoseconds kStreamSilenceMax = 15min;
+
 // Shared fairly, so that an unresponsive target cannot starve the others.
 inline constexpr std::size_t kPendingOpensMax = 1024;
 // The early data of all pending opens. Further data waits until its stream is accepted.

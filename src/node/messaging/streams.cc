@@ -538,6 +538,12 @@ bool Streams::has_open(const Id& peer) const {
                              [](const auto& entry) { return entry.second.is_open(); });
 }
 
+bool Streams::is_opening(const Id& peer) const {
+  return std::ranges::any_of(pending_opens_, [&](const auto& entry) {
+    return entry.second.id && entry.second.id->peer == peer;
+  });
+}
+
 // --- Events
 
 void Streams::handle_data(const StreamId& id) {
@@ -698,10 +704,15 @@ void Streams::fail_all(const Session& session, const Error& reason) {
 void Streams::fail_opens_to(const Id& peer, const Error& reason) {
   std::vector<std::uint64_t> calls;
   for (const auto& [call, pending] : pending_opens_) {
-    if (!pending.search && names_->resolve(pending.peer_text).value_or(Id()) == peer)
-      calls.push_back(call);
+    const bool is_named =
+        !pending.search && names_->resolve(pending.peer_text).value_or(Id()) == peer;
+    if (is_named || (pending.id && pending.id->peer == peer)) calls.push_back(call);
   }
-  for (const std::uint64_t call : calls) complete_open(call, Fail(reason));
+  for (const std::uint64_t call : calls) {
+    const PendingOpen& pending = pending_opens_.at(call);
+    if (pending.id) send_reset(*pending.id, pending.channel, Code::kPeerTimeout);
+    fail_attempt(call, reason);
+  }
 }
 
 }  // namespace ginnel::node

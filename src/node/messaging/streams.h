@@ -11,6 +11,7 @@
 // 3. The writer learns how much the peer's application has read (StreamProgress::peer_read). If the
 //    peer is lost first, that number is 0, and the stream has an error.
 // 4. Early data reaches a server at most once (docs/design/ports.md).
+// 5. An established stream fails only on authenticated evidence, or after kStreamSilenceMax.
 #pragma once
 #include "base/per_peer_quota.h"
 #include "node/messaging/local_streams.h"
@@ -71,6 +72,8 @@ class Streams : Component {
   bool is_terminated(const StreamId& id) const;
   // Returns true if a stream waits for the peer, whose liveness must then be probed.
   bool has_open(const Id& peer) const;
+  // Returns true if an open has been sent to the peer, and is not answered yet.
+  bool is_opening(const Id& peer) const;
 
   // --- TCP ports (docs/design/ports.md)
 
@@ -91,10 +94,10 @@ class Streams : Component {
   // Called when a KCP stream becomes readable (`incoming`) or writable.
   void handle_ready(Session& session, const KcpStreamKey& kcp_stream, bool incoming);
   void handle_reset(Session& session, const wire::StreamReset& message);
-  // Fails the streams of a peer that restarted or timed out. Pending opens are retried until their
-  // deadline, unless they have sent early data.
+  // Fails the streams of a peer that has restarted, left or timed out. Pending opens are retried
+  // until their deadline, unless they have sent early data.
   void fail_all(const Session& session, const Error& reason);
-  // Ends the opens that wait for a peer whose process has died. Call it after fail_all().
+  // Ends the opens that wait for a peer whose process seems to have died.
   void fail_opens_to(const Id& peer, const Error& reason);
   // Resets the streams that a changed ACL denies.
   void enforce_acl();

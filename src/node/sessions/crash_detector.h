@@ -2,9 +2,10 @@
 //
 // The host then answers our packets with ICMP "port unreachable". Such an error can be forged, and
 // a firewall can send it for a single path, so it only starts a confirmation: authenticated probes
-// on that path and through the relays. The peer is gone if all of them stay unanswered.
+// on that path and through the relays. The peer is gone if all of them stay unanswered. An outage
+// can look the same, so this never ends an established stream.
 //
-//   kReported --> kProbing --> kReported   no answer: its streams and calls fail
+//   kReported --> kProbing --> kReported   no answer: its calls and pending opens fail
 //       '------------'-------> kRefuted    it is alive: further errors are ignored
 //
 // See docs/design/paths.md, "Killed peers".

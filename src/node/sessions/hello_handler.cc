@@ -235,11 +235,13 @@ void HelloHandler::handle_goodbye(Instant now, Session& session, ConstBytes body
   } else {
     session_manager_.unregister(now, *session.id);
   }
+  const Error reason{Errc::kUnreachable, "the peer left", ""};
   if (session.is_to_hub()) {
+    messaging_.streams().fail_all(session, reason);
     const std::chrono::milliseconds downtime(goodbye->downtime_ms);
     return hub_client_.handle_goodbye(now, session, downtime);
   }
-  session_manager_.drop_session(session.handle, {Errc::kUnreachable, "the peer left", ""});
+  session_manager_.drop_session(session.handle, reason);
 }
 
 }  // namespace ginnel::node

@@ -4,6 +4,7 @@
 #include "node/hub/registrar.h"
 #include "node/members/node_reaper.h"
 #include "node/messaging/message_sender.h"
+#include "node/messaging/streams.h"
 #include "node/reporting/sighting_service.h"
 #include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/network.h"
@@ -167,6 +168,36 @@ TEST_F(LifecycleTest, AnotherTokenGetsAStoppedNodesNameOnlyIfBoundToIt) {
   EXPECT_NE(try_join(ephemeral_token(), "job", hub_).value().self.name, "job");
   const std::string bound = invite({.name = "job", .is_ephemeral = true});
   EXPECT_EQ(try_join(bound, "job", hub_).value().self.name, "job");
+}
+
+TEST_F(LifecycleTest, StreamOfAnEphemeralNodeOutlastsAnOutageButNotASuccessor) {
+  const Host job = launch(ephemeral_token(), "job");
+  ASSERT_TRUE(delivers(job, alice_));
+  Streams& server = alice_->node->streams();
+  server.subscribe("logs");
+  job->node->streams().open(wire_.now(), 1, "alice", "logs", 10s);
+  run_for(1s);
+  StreamId stream;
+  for (const Event& event : alice_->events) {
+    if (const auto* incoming = std::get_if<StreamIncoming>(&event)) stream = incoming->id;
+  }
+  ASSERT_TRUE(server.accept(stream));
+  run_for(1s);
+
+  job->host->down = true;
+  ASSERT_TRUE(server.write(stream, bytes_of("x")));
+  run_for(5min);
+  job->host->down = false;
+  run_for(30s);
+  EXPECT_FALSE(server.progress(stream).error);
+  EXPECT_EQ(server.unacknowledged(stream), 0u);
+
+  kill(job);
+  run_for(kUntilForgotten);
+  const Host successor = launch(ephemeral_token(), "job");
+  EXPECT_TRUE(delivers(successor, alice_));
+  run_for(1s);
+  EXPECT_TRUE(server.progress(stream).error);
 }
 
 TEST_F(LifecycleTest, NameStaysReservedAfterACrashAndForAPermanentNode) {

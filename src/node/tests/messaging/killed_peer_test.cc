@@ -101,6 +101,18 @@ TEST_F(KilledPeer, WaitingCallsFailWithinThreeSecondsEachTime) {
   }
 }
 
+// A router that restarts rejects the datagrams for which it has no mapping.
+TEST_F(KilledPeer, ErrorsDuringAnOutageFailNewOpensButNoStream) {
+  ASSERT_TRUE(alice().streams().write(stream_, bytes_of("x")));
+  kill_bob();
+  EXPECT_EQ(open("bob", 3s).error().code, Errc::kUnreachable);
+  run_for(45s);
+  bob_->host->down = sends_errors_ = false;
+  EXPECT_TRUE(run_until(10s, [&] { return alice().streams().unacknowledged(stream_) == 0; }));
+  EXPECT_FALSE(has_stream_failed());
+  EXPECT_TRUE(open("bob"));
+}
+
 TEST_F(KilledPeer, LaterClientsFailTooAfterTheRouteHasMovedToTheRelay) {
   kill_bob();
   run_for(10s);
