@@ -9,11 +9,15 @@ import (
 	"math/rand"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"runtime"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -97,6 +101,43 @@ func TestHTTPServerKnowsItsCallers(t *testing.T) {
 	requests.Wait()
 	_, err := server.WhoIs("127.0.0.1:80")
 	expectError(t, err, ginnel.ErrUnknownPeer)
+}
+
+func TestReverseProxyAppendsTheCaller(t *testing.T) {
+	_, server, client := pair(t)
+	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, r.Header.Get("X-Forwarded-For"))
+	}))
+	defer backend.Close()
+	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(backend.URL)))
+	go http.Serve(must(server.Listen(80)), proxy)
+
+	request := must(http.NewRequest("GET", "http://server/", nil))
+	request.Header.Set("X-Forwarded-For", "192.0.2.1")
+	response := must((&http.Transport{DialContext: client.DialContext, DisableKeepAlives: true}).RoundTrip(request))
+	defer response.Body.Close()
+	chain := strings.Split(string(must(io.ReadAll(response.Body))), ", ")
+	if len(chain) != 2 || net.ParseIP(chain[1]) == nil || must(server.WhoIs(chain[1])).ID != client.ID() {
+		t.Errorf("the backend got %q", chain)
+	}
+}
+
+func TestAbortedUploadIsReset(t *testing.T) {
+	ctx, server, client := pair(t)
+	listener := must(server.Listen(7))
+	for _, want := range []error{nil, syscall.ECONNRESET} {
+		dialed := must(client.DialContext(ctx, "tcp", "server:7"))
+		accepted := must(listener.Accept())
+		defer accepted.Close()
+		must(dialed.Write([]byte("part")))
+		must(io.ReadFull(accepted, make([]byte, 4)))
+		if want != nil {
+			check(dialed.(interface{ SetLinger(int) error }).SetLinger(0))
+		}
+		dialed.Close()
+		_, err := io.Copy(io.Discard, accepted)
+		expectError(t, err, want)
+	}
 }
 
 func TestDialNamesTheNodeThatItReached(t *testing.T) {

@@ -6,10 +6,14 @@ import "C"
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
+	"path"
+	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 	"unsafe"
 )
@@ -28,6 +32,7 @@ func (a Addr) String() string { return fmt.Sprintf("%s:%d", a.Peer, a.Port) }
 
 type listener struct {
 	net.Listener
+	node     *Node
 	lifetime *Subscription
 	addr     Addr
 }
@@ -36,11 +41,64 @@ func (l *listener) Addr() net.Addr { return l.addr }
 
 func (l *listener) Close() error { return l.lifetime.Close() }
 
+// The name of the Unix socket from which the node connects; see ginnel_listen.
+var connectorName = regexp.MustCompile(`^(?:([0-9.]+)-)?([0-9]+)$`)
+
+func (l *listener) Accept() (net.Conn, error) {
+	socket, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	directory, name := path.Split(socket.RemoteAddr().String())
+	fields := connectorName.FindStringSubmatch(name)
+	if fields == nil || path.Clean(directory) != path.Dir(l.Listener.Addr().String()) {
+		return socket, nil // another program of this user
+	}
+	c := &acceptedConn{unixConn: socket.(unixConn), listener: l, remote: socket.RemoteAddr()}
+	if ip := net.ParseIP(fields[1]); ip != nil { // a daemon of 0.4 reports none
+		number, _ := strconv.ParseUint(fields[2], 10, 64)
+		c.remote = &net.TCPAddr{IP: ip, Port: int(1024 + number%(65536-1024))}
+	}
+	return c, nil
+}
+
+// The methods that net.UnixConn shares with net.TCPConn, other than those that bypass Read.
+type unixConn interface {
+	net.Conn
+	syscall.Conn
+	CloseRead() error
+	CloseWrite() error
+	SetReadBuffer(bytes int) error
+	SetWriteBuffer(bytes int) error
+}
+
+type acceptedConn struct {
+	unixConn
+	listener *listener
+	remote   net.Addr
+}
+
+func (c *acceptedConn) LocalAddr() net.Addr  { return c.listener.addr }
+func (c *acceptedConn) RemoteAddr() net.Addr { return c.remote }
+
+// A Unix socket cannot be reset, but the node forgets a connection that was truncated.
+func (c *acceptedConn) Read(data []byte) (int, error) {
+	size, err := c.unixConn.Read(data)
+	if err != io.EOF {
+		return size, err
+	}
+	if _, unknown := c.listener.node.WhoIs(c.unixConn.RemoteAddr().String()); unknown != nil {
+		reset := os.NewSyscallError("read", syscall.ECONNRESET)
+		err = &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.remote, Err: reset}
+	}
+	return size, err
+}
+
 // Listen accepts the members' TCP connections to a port of this node, under the access rule
-// tcp/PORT. It opens no port of the host. Closing the node closes the listener.
+// tcp/PORT. Closing the node closes the listener.
 //
-// The connections are Unix sockets, which cannot be reset. A truncated one reaches io.EOF, after
-// which WhoIs fails for it.
+// A connection's RemoteAddr is a *net.TCPAddr with the caller's overlay address, and a port that
+// only tells connections apart. It has CloseWrite, and Read fails with ECONNRESET if it is truncated.
 func (n *Node) Listen(port uint16) (net.Listener, error) {
 	var fd C.int
 	s, err := n.subscribe(0, func(node *C.ginnel_node, failure *C.ginnel_error) *C.ginnel_subscription {
@@ -56,7 +114,7 @@ func (n *Node) Listen(port uint16) (net.Listener, error) {
 		s.Close()
 		return nil, err
 	}
-	l := &listener{Listener: socket, addr: Addr{n.id, port}}
+	l := &listener{Listener: socket, node: n, addr: Addr{n.id, port}}
 	l.lifetime = n.newSubscription(func() {
 		s.Close()
 		socket.Close()
@@ -124,9 +182,10 @@ type Identity struct {
 }
 
 // WhoIs returns the peer behind a connection from Listen, given its RemoteAddr().String() or an
-// http.Request's RemoteAddr. It fails with ErrUnknownPeer for any other address.
+// http.Request's RemoteAddr. It fails with ErrUnknownPeer unless a peer has connected from there.
 //
-// The server must listen on no other Unix socket, whose clients could choose that address.
+// An address proves nothing by itself. Do not pass one from another listener, or one that a
+// middleware has taken from a header such as X-Forwarded-For.
 func (n *Node) WhoIs(remoteAddr string) (identity Identity, err error) {
 	var a arguments
 	defer a.free()

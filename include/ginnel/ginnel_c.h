@@ -727,7 +727,8 @@ GINNEL_EXPORT void ginnel_stream_free(ginnel_stream* stream);
 
 /** Accepts the peers' connections to `port` on a listening Unix socket, until the result is
  * unsubscribed. `path` receives the socket's file and may be NULL. If `fd` is NULL, the server must
- * create its own socket at `path`. */
+ * create its own socket at `path`. A connection's remote address is a path that ends in
+ * `/ADDRESS-NUMBER`; see ginnel/socket.h. */
 GINNEL_EXPORT ginnel_subscription* ginnel_listen(ginnel_node* node, uint16_t port, int* fd,
                                                  char path[GINNEL_SOCKET_PATH_SIZE],
                                                  ginnel_error* error);
@@ -747,8 +748,8 @@ typedef void (*ginnel_identity_fn)(void* user, const ginnel_identity* identity);
  * as in a forked worker; see ginnel::whois(). */
 GINNEL_EXPORT int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
                                ginnel_error* error);
-/** Like ginnel_whois, given the socket's remote address: a path, optionally after "unix:". The
- * server must listen on no other Unix socket, whose clients could choose that address. */
+/** Like ginnel_whois, given the socket's remote address (a path, optionally after "unix:") or the
+ * overlay address in it. An address proves nothing unless it is of such a socket. */
 GINNEL_EXPORT int ginnel_whois_address(ginnel_node* node, const char* address,
                                        ginnel_identity_fn callback, void* user,
                                        ginnel_error* error);

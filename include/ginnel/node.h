@@ -359,8 +359,9 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kUnknownPeer (the connection is not from a peer, or was truncated), kClosed.
   Result<PeerIdentity, Error> whois(int accepted_socket);
-  /// Like whois(int), given the socket's remote address: a path, optionally after "unix:". The
-  /// server must listen on no other Unix socket, whose clients could choose that address.
+  /// Like whois(int), given the socket's remote address: a path, optionally after "unix:". Given an
+  /// overlay address, with or without a port, it returns the peer that has recently connected from
+  /// there. An address proves nothing unless it belongs to a connection from listen().
   Result<PeerIdentity, Error> whois(std::string_view remote_address);
   /// Connects to a port on which `peer` listens, or else to a server on its host. `peer` may be
   /// this node. Returns a TCP socket whose other end is this node. With kAnyResponder,

@@ -16,8 +16,11 @@
 ///
 /// A truncated connection ends with ECONNRESET on a socket from Node::dial(). The others are Unix
 /// sockets, which cannot be reset: they reach the end of file, and writes fail. A server can tell
-/// the difference, because Node::whois() then fails, but a client of Node::forward() cannot. A
-/// connection is also reset after an hour without data once one direction has ended.
+/// the difference, because Node::whois() of the socket then fails, but a client of Node::forward()
+/// cannot. A connection is also reset after an hour without data once one direction has ended.
+///
+/// The remote address of an accepted socket is a path that ends in `/ADDRESS-NUMBER`, with the
+/// caller's overlay IPv4 address and a serial number. A daemon of 0.4 omits `ADDRESS-`.
 ///
 /// Node::close() refuses new connections and delivers what was written to the sockets. It waits for
 /// both sides to end each accepted connection, even an idle one, but no longer than the linger

@@ -43,7 +43,7 @@ from ._node import Node, token_from_env, version
 from ._outbox import DeadLetter, Expired, Outbox
 from ._metadata import Metadata, Value
 from ._query import QueryResult
-from ._socket import DialedSocket, Identity, ListeningSocket, SocketPath, whois
+from ._socket import AcceptedSocket, DialedSocket, Identity, ListeningSocket, SocketPath, whois
 from ._stream import Stream
 from ._types import AckResult, Attempt, Endpoints, Failed, Hub, Losses, Master, Member, Peer, Undelivered
 
@@ -53,6 +53,6 @@ __version__ = version()
 __all__ = ["Node", "Message", "Request", "Subscription", "Stream", "Lock", "Kv", "KvEntry", "KvEntries", "KvCursor",
            "Metadata", "Value", "Peer", "Losses", "Attempt", "Hub", "Member", "Master", "Failed", "Undelivered",
            "GinnelError", "GinnelTimeoutError", "Code", "ApplicationError", "Outbox", "Expired", "DeadLetter",
-           "Memberlist", "Delegate", "AckResult", "DialedSocket",
+           "Memberlist", "Delegate", "AckResult", "AcceptedSocket", "DialedSocket",
            "GossipMember", "QueryResult", "Endpoints", "ListeningSocket", "SocketPath", "Identity", "Admin",
            "Diagnostics", "Gossip", "Future", "start", "check_policy", "token_from_env", "version", "whois"]

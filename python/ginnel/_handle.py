@@ -1,6 +1,7 @@
 """The part of a node that its stores, inboxes and outboxes use, and the subscriptions that it owns."""
 from __future__ import annotations
 
+import os
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -63,6 +64,7 @@ class NodeHandle(SubscriptionOwner):
         super().__init__()
         self._handle = handle  # None once closed
         self._external = external
+        self._pid, self._polling_thread = os.getpid(), threading.get_ident()
         self._stopped = threading.Event()
         self._outboxes: set[object] = set()  # they keep sending without other references
 
@@ -87,12 +89,17 @@ class NodeHandle(SubscriptionOwner):
         Requires `external=True`. Does nothing inside a handler.
         """
         handle = self._checked_handle()
+        self._polling_thread = threading.get_ident()
 
         def poll_once(timeout_ms: int) -> bool:
             check(lib.ginnel_poll, handle, timeout_ms)
             return not self._handle or self._stopped.is_set()
 
         wait_in_slices(0 if lib.ginnel_in_callback(handle) else wait, poll_once)
+
+    def _is_usable_here(self) -> bool:
+        """Returns false in a forked child, and with an external loop on any thread but the one that polls."""
+        return self._pid == os.getpid() and (not self._external or self._polling_thread == threading.get_ident())
 
     def _checked_handle(self) -> int:
         if not self._handle:

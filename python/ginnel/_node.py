@@ -346,7 +346,7 @@ class Node(NodeHandle):
     def listen(self, port: int) -> ListeningSocket:
         """Returns a listening Unix socket that accepts the peers' connections to `port`. Linux only.
 
-        Such a socket cannot be reset, so a truncated connection just ends. `whois()` then fails.
+        Its `accept()` reports the caller's overlay address, and returns a socket that is reset if it is truncated.
         Closing the node does not wake a thread in `accept()`; the socket's `shutdown()` does.
         """
         return _socket.listen(self, port)
@@ -358,8 +358,8 @@ class Node(NodeHandle):
     def whois(self, connection: Connection) -> Identity:
         """Returns the `Identity` of the peer behind an accepted socket, given that or its remote address.
 
-        Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or was truncated. Pass an address only if
-        the server listens on no other Unix socket, whose clients could choose it.
+        Fails with `Code.UNKNOWN_PEER` if the connection is not from a peer, or if the socket was truncated. An address
+        proves nothing by itself: do not pass one from another listener, or from a header such as X-Forwarded-For.
         """
         return _socket.node_whois(self, connection)
 

@@ -2,12 +2,15 @@
 from __future__ import annotations
 
 import ctypes as c
+import errno
 import os
+import re
 import socket
+from collections.abc import Callable
 from typing import Any, NamedTuple, Protocol, Union
 
 from . import _native
-from ._call import c_string, collect, create_handle, decode, from_string_array, milliseconds, new_struct
+from ._call import GinnelError, c_string, collect, create_handle, decode, from_string_array, milliseconds, new_struct
 from ._handle import NodeHandle, Subscription
 from ._native import lib
 
@@ -16,7 +19,9 @@ class _HasFileno(Protocol):
     def fileno(self) -> int: ...
 
 
-Connection = Union[_HasFileno, int, str, bytes, None]
+Connection = Union[_HasFileno, int, str, bytes, tuple[str, int], None]
+# The name of the Unix socket from which the node connects; see ginnel_listen.
+_CONNECTOR_NAME = re.compile(r"(?:([0-9.]+)-)?([0-9]+)")
 
 
 class Identity(NamedTuple):
@@ -45,10 +50,71 @@ class SocketPath(Subscription):
         self.path = os.fsdecode(path)
 
 
+def _checks_end(name: str, size_of: Callable[[Any], int]) -> Any:
+    """Overrides a method that receives. `size_of` extracts the number of bytes from its result."""
+    receive = getattr(socket.socket, name)
+
+    def checked(self: AcceptedSocket, *arguments: Any, **keywords: Any) -> Any:
+        result = receive(self, *arguments, **keywords)
+        if size_of(result) == 0 and self._is_truncated():
+            raise ConnectionResetError(errno.ECONNRESET, os.strerror(errno.ECONNRESET))
+        return result
+    return checked
+
+
+class AcceptedSocket(socket.socket):
+    """A peer's connection, from `ListeningSocket.accept()`.
+
+    Receiving raises `ConnectionResetError` at the end of a truncated connection. Its `family` is `AF_UNIX`, so TCP
+    options do not apply.
+    """
+
+    _node: NodeHandle | None = None
+
+    def getpeername(self) -> Any:
+        """Returns the caller's overlay address, and a port that only tells connections apart."""
+        path = super().getpeername()
+        match = _CONNECTOR_NAME.fullmatch(os.path.basename(path))
+        # A daemon of 0.4 reports no address.
+        return (match[1], 1024 + int(match[2]) % (65536 - 1024)) if match and match[1] else path
+
+    recv = _checks_end("recv", len)
+    recv_into = _checks_end("recv_into", int)
+    recvfrom = _checks_end("recvfrom", lambda result: len(result[0]))
+    recvfrom_into = _checks_end("recvfrom_into", lambda result: result[0])
+    recvmsg = _checks_end("recvmsg", lambda result: len(result[0]))
+    recvmsg_into = _checks_end("recvmsg_into", lambda result: result[0])
+
+    def _is_truncated(self) -> bool:
+        # A Unix socket cannot be reset, but the node forgets a connection that was truncated.
+        try:
+            if self._node and self._node._is_usable_here():
+                node_whois(self._node, self)
+            else:
+                whois(self)
+        except GinnelError:
+            return True
+        return False
+
+
 class ListeningSocket(socket.socket):
     """The `socket.socket` that `Node.listen()` returns. Closing it also withdraws the port from the network."""
 
     _port: SocketPath | None = None
+    _node: NodeHandle | None = None
+
+    def accept(self) -> tuple[socket.socket, Any]:
+        """Returns an `AcceptedSocket` and its `getpeername()`.
+
+        If another program of this user has connected to the socket's file, it returns a plain Unix socket.
+        """
+        connection, path = super().accept()
+        directory, name = os.path.split(os.fsdecode(path))
+        if directory != os.path.dirname(connection.getsockname()) or not _CONNECTOR_NAME.fullmatch(name):
+            return connection, path
+        out = AcceptedSocket(fileno=connection.detach())
+        out._node = self._node
+        return out, out.getpeername()
 
     def close(self) -> None:
         """Closes the socket. Accepted connections continue."""
@@ -83,7 +149,7 @@ def listen(node: NodeHandle, port: int) -> ListeningSocket:
     fd = c.c_int()
     subscription = listen_path(node, port, fd)
     out = ListeningSocket(fileno=fd.value)
-    out._port = subscription
+    out._port, out._node = subscription, node
     return out
 
 
@@ -105,6 +171,8 @@ def whois(connection: _HasFileno | int) -> Identity:
 
 
 def node_whois(node: NodeHandle, connection: Connection) -> Identity:
+    if isinstance(connection, tuple):
+        connection = connection[0]
     if isinstance(connection, (str, bytes)) or connection is None:
         address = os.fsencode(connection or "")
         # An abstract address starts with NUL, and is never one of the node's.

@@ -175,7 +175,7 @@ class Node:
         """Returns a listening Unix socket that accepts the peers' connections to `port`. Linux only.
 
         Pass it as `sock` to `asyncio.start_server()` or `loop.create_server()`. Closing it withdraws the port from the
-        network. A Unix socket cannot be reset, so a truncated connection just ends; `whois()` then fails.
+        network. Connections have the caller's overlay address and are reset if truncated, except under uvloop.
         """
         return self._node.listen(port)
 
@@ -190,8 +190,8 @@ class Node:
         """Returns the verified `Identity` of the peer behind an accepted socket, given that socket or its remote address.
 
         An asyncio transport or `StreamWriter` has the socket as `get_extra_info("socket")`. Fails with
-        `Code.UNKNOWN_PEER` if the connection is not from a peer, or was truncated. Pass an address only if the server
-        listens on no other Unix socket, whose clients could choose their address.
+        `Code.UNKNOWN_PEER` if the connection is not from a peer, or if the socket was truncated. An address proves nothing
+        by itself: do not pass one from another listener, or from a header such as X-Forwarded-For.
         """
         return self._node.whois(connection)
 

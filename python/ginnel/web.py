@@ -69,11 +69,15 @@ def bind_gunicorn(server: Any, listener: ListeningSocket) -> None:
     # Changing `bind` would not do: SIGHUP reads that setting again, and then closes the socket.
     create_sockets = importlib.import_module("gunicorn.sock").create_sockets
     server.LISTENERS = [*server.LISTENERS, *create_sockets(server.cfg, server.log, [listener.detach()])]
+    # With a plain Unix socket, gunicorn would take each caller for a trusted proxy, and miss truncations.
+    wrapper = server.LISTENERS[-1]
+    wrapper.sock = ListeningSocket(fileno=wrapper.sock.detach())
+    wrapper.sock.setblocking(False)
     vars(server).setdefault("ginnel_listeners", []).append(listener)  # which keeps the node alive
 
 
 def _uvicorn_socket(receive: object) -> Any:
-    # ASGI has no field for the socket, and `client` is None for a Unix socket unless X-Forwarded-For sets it. In each
+    # ASGI has no field for the socket, and X-Forwarded-For can replace `client`. In each
     # of uvicorn's protocols, however, `receive` is a method of an object that has the transport.
     transport = getattr(getattr(receive, "__self__", None), "transport", None)
     if transport is None:

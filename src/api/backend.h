@@ -81,6 +81,9 @@ class Backend {
   // The state directory, or an empty string unless the node is embedded and permanent.
   const std::string& directory() const { return directory_; }
   void set_directory(std::string path) { directory_ = std::move(path); }
+  // Where listen() and forward() put their sockets if no temporary directory is writable.
+  const std::string& socket_directory() const { return socket_directory_; }
+  void set_socket_directory(std::string path) { socket_directory_ = std::move(path); }
 
   const PeerIdentity& self() const { return self_; }
 
@@ -118,6 +121,7 @@ class Backend {
   std::vector<std::weak_ptr<Dependent>> dependents_;
   std::shared_ptr<Dependent> sockets_;
   std::string directory_;
+  std::string socket_directory_;
   PeerIdentity self_;
 };
 

@@ -176,7 +176,8 @@ def test_stream_belongs_to_its_connection(shared_hub, artifact, exit_stack, monk
     read_until(owner, COMPLETED)
     stream = writer.open_stream("hub", "bulk", TIMEOUT)
     stream.timeout = TIMEOUT
-    number, = struct.unpack_from("<Q", owner.recv(4096), 6)
+    kind, number = struct.unpack_from("<BQ", owner.recv(4096), 5)
+    assert kind == 0, "a program of version 5 knows only StreamAccepted"
     intruder.sendall(stream_command(WRITE, number, sized(b"forged")) + stream_command(CLOSE, number, bytes(9)) + call(1))
     assert read_until(intruder, COMPLETED) == []
     owner.sendall(stream_command(WRITE, number, sized(b"genuine")))

@@ -124,8 +124,61 @@ def test_truncation_is_not_an_end(nodes):
         with dialed, accepted:
             dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             dialed.close()
-            read_all(accepted)
+            assert read_all(accepted) == (b"", "reset")
             assert error_of(server.whois, accepted).startswith("E_UNKNOWN_PEER")
+
+
+RECEIVERS = [lambda s: s.recv(9), lambda s: s.recv_into(bytearray(9)), lambda s: s.recvfrom(9), lambda s: s.recvmsg(9),
+             lambda s: s.recvfrom_into(bytearray(9)), lambda s: s.recvmsg_into([bytearray(9)]),
+             lambda s: s.makefile("rb").read(), lambda s: s.dup().recv(9)]
+
+
+def test_a_server_sees_the_address_and_the_reset_even_if_it_accepts_late(nodes):
+    server, client = nodes
+    with server.listen(PORT) as listener:
+        for _ in range(2):
+            with client.dial(server.name, PORT, TIMEOUT) as dialed:
+                dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        [peer] = [peer for peer in server.diagnostics().peers() if peer.id == client.id]
+        ports = set()
+        for _ in range(2):
+            accepted, address = listener.accept()
+            with accepted:
+                assert address == accepted.getpeername() and address[0] == peer.address
+                ports.add(address[1])
+                for receive in RECEIVERS:
+                    with pytest.raises(ConnectionResetError):
+                        receive(accepted)
+        assert len(ports) == 2
+
+
+READ_ONLY_SERVER = """
+import os, sys, ginnel
+with ginnel.Node.join(sys.argv[1], sys.argv[2], sys.argv[3]) as node, node.listen(80) as listener:
+    assert os.path.realpath(listener.getsockname()).startswith(sys.argv[3])
+    print("listening", flush=True)
+    with listener.accept()[0] as connection:
+        assert connection.recv(1) == b""
+        connection.sendall(ginnel.whois(connection).name.encode())
+"""
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("name", ["short", "long" * 15])
+def test_listen_needs_only_the_state_directory(api, alice, shared_hub, shared_tmp, name):
+    """As in a container whose root is read-only. The long path does not fit in a socket's address."""
+    script = f'mount --bind /tmp /tmp && mount -o remount,bind,ro /tmp && mount -t tmpfs state {shared_tmp} && exec "$@"'
+    server = Program(["unshare", "--mount", "sh", "-c", script, "sh", sys.executable, "-c", READ_ONLY_SERVER,
+                      shared_hub.run("invite").strip(), name, f"{shared_tmp}/{name}"],
+                     {"PATH": os.environ["PATH"], "PYTHONPATH": os.path.dirname(api.__path__[0])})
+    try:
+        server.wait_for("listening")
+        with api.Node.attach(alice.dir) as client, client.dial(name, PORT, TIMEOUT) as dialed:
+            dialed.shutdown(socket.SHUT_WR)
+            assert read_all(dialed) == (b"alice", "end")
+        server.assert_success()
+    finally:
+        server.process.kill()
 
 
 def connect_unix(path):
@@ -185,6 +238,7 @@ def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, sh
     with api.Node.attach(shared_hub.dir) as hub:
         hub.admin().tag(client.name, {"team": "dev"})
     wait_for("the open connection has the new tag", lambda: tags() == {"team": "dev"})
+    assert server.whois(accepted.getpeername()[0]).tags == {"team": "dev"}
 
 
 def test_whois_fails_closed(api, nodes):
@@ -193,14 +247,15 @@ def test_whois_fails_closed(api, nodes):
         directory = os.path.dirname(listener.getsockname())
         assert stat.S_IMODE(os.stat(directory).st_mode) == 0o700
         dialed, accepted = map(stack.enter_context, connect(client, server.name, listener))
-        address = accepted.getpeername()
+        address = socket.socket.getpeername(accepted)
         impostor = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.bind(sys.argv[1]); s.connect(sys.argv[2])"
         subprocess.run([sys.executable, "-c", impostor, address, listener.getsockname()], check=True)
         os.unlink(address)
         stack.enter_context(socket.socket(socket.AF_UNIX)).connect(listener.getsockname())
         forged, unnamed = (stack.enter_context(listener.accept()[0]) for _ in range(2))
-        assert forged.getpeername() == address
-        for other in (forged, unnamed, dialed, listener, -1, None, "", b"\0a", "unix:", address + "0", directory):
+        assert socket.socket.getpeername(forged) == address
+        for other in (forged, unnamed, dialed, listener, -1, None, "", b"\0a", "unix:", address + "0", directory,
+                      "192.0.2.1", ("127.0.0.1", 80)):
             assert error_of(server.whois, other).startswith("E_UNKNOWN_PEER"), other
         assert api.whois(accepted) == server.whois(accepted)
         for other in (forged, unnamed, dialed, listener, -1):
@@ -211,7 +266,7 @@ def test_whois_fails_closed(api, nodes):
         dialed.close()
         read_all(accepted)
         later = [stack.enter_context(end) for end in connect(client, server.name, listener)]
-        assert later[1].getpeername() != address
+        assert socket.socket.getpeername(later[1]) != address
         assert error_of(server.whois, address).startswith("E_UNKNOWN_PEER")
     wait_for("the directory is removed", lambda: not os.path.exists(directory))
 
@@ -237,7 +292,7 @@ def test_whois_believes_only_the_process_that_connected(api, nodes, shared_tmp):
         _, accepted = map(stack.enter_context, connect(client, server.name, listener))
         query = stack.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         query.bind("")
-        query.sendto(accepted.getpeername().encode(), os.path.dirname(listener.getsockname()) + "/query")
+        query.sendto(socket.socket.getpeername(accepted).encode(), os.path.dirname(listener.getsockname()) + "/query")
         answer = query.recv(1 << 16)
         assert client.name.encode() in answer
         forger = Program([sys.executable, "-c", replay, f"{shared_tmp}/query", answer.hex()], os.environ)

@@ -27,13 +27,14 @@ def on_starting(server):
 
 @ginnel.web.WSGIMiddleware
 def wsgi(environ, start_response):
-    start_response("200 OK", [("pid", str(os.getpid()))])
+    start_response("200 OK", [("pid", str(os.getpid())), ("client", environ["REMOTE_ADDR"])])
     return [environ["ginnel.peer"].name.encode()]
 
 @ginnel.web.ASGIMiddleware
 async def asgi(scope, receive, send):
     if scope["type"] == "http":
-        await send({"type": "http.response.start", "status": 200, "headers": [(b"pid", b"%d" % os.getpid())]})
+        headers = [(b"pid", b"%d" % os.getpid()), (b"client", scope["client"][0].encode())]
+        await send({"type": "http.response.start", "status": 200, "headers": headers})
         await send({"type": "http.response.body", "body": scope["ginnel.peer"].name.encode()})
     elif scope["type"] == "websocket":
         await send({"type": "websocket.accept", "headers": [(b"caller", scope["ginnel.peer"].name.encode())]})
@@ -85,6 +86,9 @@ def test_the_application_learns_its_caller(api, artifact, shared_hub, alice, bob
         return pids
 
     first = worker_pids()
+    with http_client(paths[0]) as client:
+        [peer] = [peer for peer in nodes[1].diagnostics().peers() if peer.name == "alice"]
+        assert client.get("http://web/").headers["client"] == peer.address
     with http_client(path) as local:
         assert local.get("http://web/", headers=forged).status_code == 403
     if "uvicorn" in name:

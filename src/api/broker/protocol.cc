@@ -66,6 +66,7 @@ auto fields(Is<StreamConsumed> auto& v) { return std::tie(v.stream, v.bytes_read
 auto fields(Is<StreamClose> auto& v) { return std::tie(v.stream, v.bytes_read, v.is_reset); }
 auto fields(Is<StreamEarlyData> auto& v) { return std::tie(v.call, v.offset, v.data); }
 auto fields(Is<StreamAccepted> auto& v) { return std::tie(v.stream, v.listener, v.peer); }
+auto fields(Is<StreamAcceptedFrom> auto& v) { return std::tie(v.accepted, v.address); }
 auto fields(Is<StreamIdentity> auto& v) { return std::tie(v.stream, v.peer); }
 auto fields(Is<PeerIdentity> auto& v) { return std::tie(v.id, v.name, v.tags, v.owner); }
 auto fields(Is<StreamData> auto& v) { return std::tie(v.stream, v.data, v.error); }

@@ -21,7 +21,7 @@ namespace ginnel::broker {
 
 // The client offers this range when it attaches, and the daemon chooses the highest common version.
 inline constexpr int kProtocolVersionMin = 5;
-inline constexpr int kProtocolVersion = 5;
+inline constexpr int kProtocolVersion = 6;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
 inline constexpr std::size_t kSubscriptionsMax = 16'384;

@@ -72,6 +72,11 @@ struct StreamAccepted {
   std::uint64_t listener = 0;
   PeerIdentity peer;
 };
+// Since version 6, which sends it in place of StreamAccepted.
+struct StreamAcceptedFrom {
+  StreamAccepted accepted;
+  std::string address;  // the peer's overlay IPv4 address; empty if it is unknown
+};
 // The identity has changed since an incoming stream was accepted. Precedes further data.
 struct StreamIdentity {
   std::uint64_t stream = 0;
@@ -93,7 +98,7 @@ struct StreamStatus {
 struct StreamRemoved {
   std::uint64_t stream = 0;
 };
-using StreamNotification =
-    std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved, StreamIdentity>;
+using StreamNotification = std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved,
+                                        StreamIdentity, StreamAcceptedFrom>;
 
 }  // namespace ginnel::broker

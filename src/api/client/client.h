@@ -76,6 +76,9 @@ class Client {
   SendQueue::Failures close(const Linger& linger);
   std::size_t unhandled() const { return in_->unhandled(); }
   std::size_t unread_streams() const { return streams_->losses().unread; }
+  std::optional<PeerIdentity> caller_at(const std::string& address) const {
+    return streams_->caller_at(address);
+  }
 
   // --- I/O thread
 

@@ -33,6 +33,7 @@ struct StreamTable::State {
 
   std::uint64_t number = 0;
   PeerIdentity peer;
+  std::string address;
   std::function<void()> waker;
   bool is_socket = false;  // see Use
   bool is_closed = false;  // no further commands may be sent
@@ -107,14 +108,17 @@ Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::s
 }
 
 // A stream that reaches no handler is reset when its only handle is destroyed.
-void StreamTable::accept(const broker::StreamAccepted& accepted) {
+void StreamTable::accept(const broker::StreamAccepted& accepted, const std::string& address) {
   Guard lock(mutex_);
   const auto it = acceptors_.find(accepted.listener);
   const Acceptor acceptor = it == acceptors_.end() ? Acceptor() : it->second;
   lock.unlock();
   Stream stream = adopt(accepted.stream, accepted.peer, acceptor.channel);
   lock.lock();
-  streams_.at(accepted.stream)->is_accepted = true;
+  State& state = *streams_.at(accepted.stream);
+  state.is_accepted = true;
+  state.address = address;
+  record_caller(state);
   lock.unlock();
   if (acceptor.thread == Thread::kIo) {
     acceptor.listener->call(stream);
@@ -125,6 +129,33 @@ void StreamTable::accept(const broker::StreamAccepted& accepted) {
 
 void StreamTable::apply(State& stream, const broker::StreamIdentity& identity) {
   stream.peer = identity.peer;
+  record_caller(stream);
+}
+
+// All streams of a peer share the entry, or an idle one would preserve the tags that it has lost.
+// A server may still be handling a request whose connection has ended, so recent callers are kept.
+void StreamTable::record_caller(const State& stream) {
+  constexpr std::size_t kRecentUpdates = 1024;
+  if (stream.address.empty()) return;
+  callers_[stream.address] = {stream.peer, ++caller_updates_};
+  if (callers_.size() <= 2 * (streams_.size() + kRecentUpdates)) return;
+  std::set<std::string_view> connected;
+  for (const auto& [number, other] : streams_) connected.insert(other->address);
+  std::erase_if(callers_, [&](const auto& entry) {
+    return entry.second.update + kRecentUpdates < caller_updates_ &&
+           !connected.contains(entry.first);
+  });
+}
+
+std::optional<PeerIdentity> StreamTable::caller_at(const std::string& address) const {
+  const Guard lock(mutex_);
+  const auto it = callers_.find(address);
+  return it == callers_.end() ? std::nullopt : std::optional(it->second.identity);
+}
+
+std::string StreamTable::address(const State& stream) const {
+  const Guard lock(mutex_);
+  return stream.address;
 }
 
 PeerIdentity StreamTable::identity(const State& stream) const {
@@ -135,8 +166,10 @@ PeerIdentity StreamTable::identity(const State& stream) const {
 void StreamTable::handle(broker::StreamNotification notification) {
   std::visit(
       [this]<class Type>(Type& value) {
-        if constexpr (std::same_as<Type, broker::StreamAccepted>) {
-          accept(value);
+        if constexpr (std::same_as<Type, broker::StreamAcceptedFrom>) {
+          accept(value.accepted, value.address);
+        } else if constexpr (std::same_as<Type, broker::StreamAccepted>) {
+          accept(value, "");  // compatibility with a daemon of 0.4
         } else {
           const Guard lock(mutex_);
           const auto it = streams_.find(value.stream);

@@ -53,6 +53,11 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   Status status(const State& stream) const;
   // Complete only for an incoming stream.
   PeerIdentity identity(const State& stream) const;
+  // Returns the overlay address of an incoming stream's peer, or an empty string if it is unknown.
+  std::string address(const State& stream) const;
+  // Returns the latest identity of the peer that has an incoming stream from `address`, or has
+  // recently had one.
+  std::optional<PeerIdentity> caller_at(const std::string& address) const;
   // Called when the last handle is destroyed.
   void release(State& stream);
 
@@ -84,10 +89,15 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
     std::shared_ptr<Listener<Stream>> listener;
     Thread thread = Thread::kHandler;
   };
+  struct Caller {
+    PeerIdentity identity;
+    std::uint64_t update = 0;  // the value of caller_updates_
+  };
 
   void remove_acceptor(std::uint64_t number);
-  void accept(const broker::StreamAccepted& accepted);
+  void accept(const broker::StreamAccepted& accepted, const std::string& address);
   // These require the mutex.
+  void record_caller(const State& stream);
   void apply(State& stream, broker::StreamData& received);
   void apply(State& stream, const broker::StreamStatus& status);
   void apply(State& stream, const broker::StreamRemoved& removed);
@@ -107,8 +117,10 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   std::map<std::uint64_t, Acceptor> acceptors_;
   std::uint64_t last_acceptor_ = 0;
   std::map<std::uint64_t, std::shared_ptr<State>> streams_;  // bounded by the Broker
-  std::set<State*> detached_;  // held streams of lost connections that had unread data
-  std::size_t backlog_ = 0;    // in all write windows
+  std::set<State*> detached_;              // held streams of lost connections that had unread data
+  std::size_t backlog_ = 0;                // in all write windows
+  std::map<std::string, Caller> callers_;  // by address; see record_caller()
+  std::uint64_t caller_updates_ = 0;
   Losses losses_;
   std::uint64_t flushes_ = 0;  // calls of take_failure() that failed
   Error last_failure_;

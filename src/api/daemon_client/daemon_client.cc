@@ -21,6 +21,7 @@ Result<std::unique_ptr<DaemonClient>, Error> DaemonClient::attach(
   const auto answer = out->client().query(status_call({broker::StatusRequest::Kind::kSelf}), stop);
   auto self = answer ? broker::parse_call_data<PeerIdentity>(*answer) : Fail(answer.error());
   if (!self) return Fail(self.error());
+  out->set_socket_directory(socket.parent_path().string());
   out->set_self(*std::move(self));
   return out;
 }

@@ -194,6 +194,7 @@ Result<Node, Error> launch(StartupState state, const store::StatePaths& paths,
   if (options.log) (*driver)->open_log(options.log);
   auto backend = std::make_unique<api::NodeImpl>(*std::move(driver), options.linger);
   if (!is_ephemeral) backend->set_directory(paths.state.parent_path().string());
+  backend->set_socket_directory(paths.state.parent_path().string());
   backend->wait_for_rules(std::min(options.timeout, kJoinTimeoutMax), stop);
   if (!stop.stop_requested()) return Node(std::move(backend));
   backend->begin_close(0ns);

@@ -32,6 +32,8 @@ class PortService {
   void accept(Stream stream);
   // Returns nullopt unless the connection is open, or has recently ended with complete data.
   std::optional<PeerIdentity> identity(std::uint64_t id) const;
+  // The caller's overlay address, or an empty string. For use in Options::connect.
+  std::string address(std::uint64_t id) const { return pending_.at(id).stream->address(); }
   bool is_empty() const { return pending_.empty() && bridges_.empty(); }
   // See StreamBridge::is_flushed().
   bool is_flushed() const;

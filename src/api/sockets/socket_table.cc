@@ -88,7 +88,10 @@ class SocketTable final : public Backend::Dependent {
   };
 
   explicit SocketTable(Backend& backend)
-      : executor_(backend.executor()), client_(backend.client()), loop_(*executor_->event_loop()) {}
+      : executor_(backend.executor()),
+        client_(backend.client()),
+        loop_(*executor_->event_loop()),
+        fallback_directory_(backend.socket_directory()) {}
 
   // Calls `work` on the I/O thread. Returns false if the node is closed.
   static bool with(Backend* backend, const std::function<void(SocketTable&)>& work);
@@ -120,6 +123,7 @@ class SocketTable final : public Backend::Dependent {
   const std::shared_ptr<Executor> executor_;
   Client& client_;
   io::EventLoop& loop_;
+  const std::string fallback_directory_;
   std::list<std::shared_ptr<Entry>> entries_;  // subscriptions hold weak pointers
   std::unique_ptr<io::TcpListener> loopback_;
   std::uint64_t next_id_ = 1;
@@ -152,7 +156,7 @@ Result<SocketTable::NewEntry, Error> SocketTable::add_entry() {
     if (entry->socket) return false;
     return entry->service ? entry->service->is_empty() : entry->forwarder->is_empty();
   });
-  auto socket = io::PrivateSocket::create();
+  auto socket = io::PrivateSocket::create(fallback_directory_);
   if (!socket) return Fail(socket.error());
   io::Fd listener = socket->listen();
   if (!listener) return Fail(io::system_error(errno, Errc::kFile, "listen on " + socket->path()));
@@ -185,7 +189,8 @@ Result<ListeningSocket, Error> SocketTable::listen(std::uint16_t port) {
       errno = ECONNREFUSED;
       return std::nullopt;
     }
-    io::Fd fd = entry.socket->connect(std::to_string(id));
+    const std::string address = entry.service->address(id);
+    io::Fd fd = entry.socket->connect((address.empty() ? "" : address + "-") + std::to_string(id));
     return fd ? std::optional(io::TcpStream(std::move(fd), {})) : std::nullopt;
   };
   const auto on_rejected = [this, port](const Id& peer, const std::string& reason) {
@@ -233,13 +238,15 @@ Result<SocketPath, Error> SocketTable::forward(const PeerPort& to, Nanoseconds t
   return path_of(added->entry);
 }
 
-// The address is DIRECTORY/ID. The directory is random and ids only grow, so none is ever reused.
+// The address is DIRECTORY/[IP-]ID. The directory is random and ids only grow, so none is ever
+// reused.
 std::optional<PeerIdentity> SocketTable::identity(std::string_view address) const {
-  const std::string_view name = address.substr(address.rfind('/') + 1);
+  const std::string_view directory = address.substr(0, address.rfind('/'));
+  const std::string_view number = address.substr(address.find_last_of("/-") + 1);
   std::uint64_t id = 0;
-  std::from_chars(name.data(), name.data() + name.size(), id);
+  std::from_chars(number.data(), number.data() + number.size(), id);
   for (const auto& entry : entries_) {
-    if (entry->service && address == entry->directory + "/" + std::to_string(id))
+    if (entry->service && directory == entry->directory && number == std::to_string(id))
       return entry->service->identity(id);
   }
   return std::nullopt;
@@ -395,9 +402,13 @@ Result<PeerIdentity, Error> Node::whois(std::string_view remote_address) {
   std::string_view address = remote_address;
   constexpr std::string_view kScheme = "unix:";
   if (address.starts_with(kScheme)) address.remove_prefix(kScheme.size());
+  const auto endpoint = Endpoint::parse(address);
+  const auto ip = endpoint ? endpoint->address : Address::parse(address);
   std::optional<PeerIdentity> found;
-  if (!SocketTable::with(impl_.get(), [&](SocketTable& table) { found = table.identity(address); }))
-    return Fail(api::node_closed_error());
+  const auto look_up = [&](SocketTable& table) {
+    found = ip ? impl_->client().caller_at(ip->text()) : table.identity(address);
+  };
+  if (!SocketTable::with(impl_.get(), look_up)) return Fail(api::node_closed_error());
   if (found) return *std::move(found);
   return Fail(api::not_a_peer_error());
 }

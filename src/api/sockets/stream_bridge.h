@@ -28,6 +28,7 @@ class StreamConnection final : public bridge::Connection {
   std::size_t stream_count() const { return handle_.table->size(); }
   Id peer() const { return stream_.peer(); }
   PeerIdentity identity() const { return handle_.table->identity(*handle_.state); }
+  std::string address() const { return handle_.table->address(*handle_.state); }
   StreamTable::Status status() const { return handle_.table->status(*handle_.state); }
 
  private:

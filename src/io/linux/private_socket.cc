@@ -7,10 +7,12 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <vector>
 
 #include "io/host.h"
 #include "io/linux/local_socket.h"
@@ -20,24 +22,37 @@
 namespace ginnel::io {
 namespace {
 
-// Leaves space in a sockaddr_un for two directories and a name of 20 digits.
-constexpr std::size_t kTemporaryDirectoryBytesMax = 45;
+// These leave space in a sockaddr_un for the directories below, and for a name of 36 bytes.
+constexpr std::size_t kTemporaryDirectoryBytesMax = 30;
+constexpr std::size_t kSocketParentBytesMax = 63;
 constexpr const char* kQuerySocketName = "/query";
 constexpr std::size_t kAnswerBytesMax = 16 << 10;
 
-// Skips a directory in which other users could rename this user's files, as after `su`.
-std::string temporary_directory() {
+// Rejects a directory in which other users could rename this user's files, as after `su`.
+bool can_hold_sockets(const std::string& path) {
+  struct stat info{};
+  const auto is_trusted = [&] { return info.st_uid == 0 || info.st_uid == ::geteuid(); };
+  if (!path.starts_with('/')) return false;
+  if (::lstat(path.c_str(), &info) != 0 || !is_trusted()) return false;  // it could be a link
+  if (::stat(path.c_str(), &info) != 0 || ::access(path.c_str(), W_OK | X_OK) != 0) return false;
+  const bool is_shared = (info.st_mode & (S_IWGRP | S_IWOTH)) && !(info.st_mode & S_ISVTX);
+  return !is_shared && is_trusted();
+}
+
+// Prefers a short path, which other containers and later processes can use too.
+std::string temporary_directory(const std::string& fallback) {
+  std::vector<std::string> candidates;
   for (const char* variable : {"XDG_RUNTIME_DIR", "TMPDIR"}) {
-    const char* const value = environment(variable);
-    if (!value || value[0] != '/' || std::strlen(value) > kTemporaryDirectoryBytesMax) continue;
-    struct stat info{};
-    const auto is_trusted = [&] { return info.st_uid == 0 || info.st_uid == ::geteuid(); };
-    if (::lstat(value, &info) != 0 || !is_trusted()) continue;  // its owner could redirect a link
-    if (::stat(value, &info) != 0 || ::access(value, W_OK | X_OK) != 0) continue;
-    const bool is_shared = (info.st_mode & (S_IWGRP | S_IWOTH)) && !(info.st_mode & S_ISVTX);
-    if (!is_shared && is_trusted()) return value;
+    if (const char* const value = environment(variable)) candidates.emplace_back(value);
   }
-  return "/tmp";
+  candidates.emplace_back("/tmp");
+  std::stable_partition(candidates.begin(), candidates.end(), [](const std::string& path) {
+    return path.size() <= kTemporaryDirectoryBytesMax;
+  });
+  std::error_code error;
+  if (!fallback.empty()) candidates.push_back(std::filesystem::canonical(fallback, error));
+  const auto found = std::ranges::find_if(candidates, can_hold_sockets);
+  return found == candidates.end() ? "/tmp" : *found;
 }
 
 bool is_private_directory(const std::string& path) {
@@ -47,8 +62,7 @@ bool is_private_directory(const std::string& path) {
 }
 
 // It is never removed. Clients reconnect to old paths, which another user could then create.
-Result<std::string, Error> make_socket_parent() {
-  const std::string temporary = temporary_directory();
+Result<std::string, Error> make_socket_parent(const std::string& temporary) {
   const std::string name = "ginnel-sockets-" + std::to_string(::geteuid());
   std::string path = temporary + "/" + name;
   ::mkdir(path.c_str(), 0700);
@@ -65,7 +79,9 @@ Result<std::string, Error> make_socket_parent() {
     if (is_substitute && is_private_directory(other_path)) return other_path;
   }
   if (::mkdtemp(path.data())) return path;
-  return Fail(system_error(errno, Errc::kFile, "create a private directory in " + temporary));
+  Error failure = system_error(errno, Errc::kFile, "create a private directory in " + temporary);
+  failure.hint = "set TMPDIR to a writable directory";
+  return Fail(std::move(failure));
 }
 
 // Fails if the directory is in use or has just been removed.
@@ -127,18 +143,24 @@ std::optional<ByteVector> receive_from_process(const Fd& fd, const PeerCredentia
 
 }  // namespace
 
-Result<PrivateSocket, Error> PrivateSocket::create() {
+Result<PrivateSocket, Error> PrivateSocket::create(const std::string& fallback) {
   // Another process may take a new directory for an abandoned one before it is locked.
   constexpr int kAttempts = 4;
-  const auto parent = make_socket_parent();
+  auto parent = make_socket_parent(temporary_directory(fallback));
   if (!parent) return Fail(parent.error());
   remove_abandoned_sockets(*parent);
+  Fd parent_fd;
+  if (parent->size() > kSocketParentBytesMax) {
+    parent_fd = Fd(::open(parent->c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    if (!parent_fd) return Fail(system_error(errno, Errc::kFile, "open " + *parent));
+    *parent = "/proc/" + std::to_string(::getpid()) + "/fd/" + std::to_string(parent_fd.get());
+  }
   int error = 0;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     std::string path = *parent + "/XXXXXX";
     const bool is_created = ::mkdtemp(path.data()) != nullptr;
     if (Fd lock = is_created ? lock_socket_directory(path) : Fd())
-      return PrivateSocket(std::move(path), std::move(lock));
+      return PrivateSocket(std::move(path), std::move(lock), std::move(parent_fd));
     error = errno;
     if (is_created) ::rmdir(path.c_str());
   }

@@ -1,8 +1,8 @@
 // A Unix stream socket in a directory that only this user can enter. Not thread-safe.
 //
-// The directory has a random name, below ginnel-sockets-UID in $XDG_RUNTIME_DIR, $TMPDIR or /tmp.
-// That parent gets a random suffix if its name is taken. The directory is locked while in use, so
-// the next process can remove those of a crashed one.
+// The directory has a random name, below ginnel-sockets-UID in $XDG_RUNTIME_DIR, $TMPDIR, /tmp or a
+// fallback. That parent gets a random suffix if its name is taken. The directory is locked while in
+// use, so the next process can remove those of a crashed one.
 #pragma once
 #include <ginnel/error.h>
 
@@ -17,8 +17,8 @@ namespace ginnel::io {
 
 class PrivateSocket {
  public:
-  // Errors: kFile, kPermission.
-  static Result<PrivateSocket, Error> create();
+  // `fallback` may be empty. Errors: kFile, kPermission.
+  static Result<PrivateSocket, Error> create(const std::string& fallback);
   PrivateSocket(PrivateSocket&&) = default;
   // Removes the directory.
   ~PrivateSocket();
@@ -31,17 +31,19 @@ class PrivateSocket {
 
   // These return a non-blocking socket, or set errno.
   Fd listen() const;
-  // The listener sees the remote address DIRECTORY/NAME. Fails with EAGAIN if its backlog is full.
+  // The listener sees the remote address DIRECTORY/NAME, whose name may have 36 bytes. Fails with
+  // EAGAIN if its backlog is full.
   Fd connect(const std::string& name) const;
   // A datagram socket in the directory, which receives the requests of query_connector().
   Fd open_query_socket() const;
 
  private:
-  PrivateSocket(std::string directory, Fd lock)
-      : directory_(std::move(directory)), lock_(std::move(lock)) {}
+  PrivateSocket(std::string directory, Fd lock, Fd parent)
+      : directory_(std::move(directory)), lock_(std::move(lock)), parent_(std::move(parent)) {}
 
   std::string directory_;
   Fd lock_;
+  Fd parent_;  // only if `directory_` leads through /proc
 };
 
 // Returns the remote address of a Unix socket, or an empty string unless this process is there.
