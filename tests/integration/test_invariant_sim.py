@@ -169,6 +169,16 @@ def test_stream_fails_when_its_peer_is_killed(cluster, victim):
     assert stream.first("read" if victim == "a" else "done").details[0] == "E_UNREACHABLE"
 
 
+@pytest.mark.parametrize("peer", ["hub", "b"])
+def test_stream_of_a_revoked_node_fails_without_the_long_silence(cluster, peer):
+    cluster.subscribe(peer, "pipe", delay=0.1)
+    stream = cluster.command("a", "stream", peer, size=20_000_000, seconds=5)
+    cluster.sleep(2)
+    cluster.revoke("a")
+    assert cluster.results([stream]) == {"E_UNREACHABLE"}
+    cluster.check()
+
+
 @pytest.mark.parametrize("rate", [128_000, 256_000])
 @pytest.mark.parametrize("verb, channel", [("send", "data"), ("send_acked", "data"), ("request", "work"), ("stream", "pipe")])
 def test_long_transfer_on_a_slow_link_is_sent_once(cluster, verb, channel, rate):

@@ -204,6 +204,7 @@ void HelloHandler::handle_rejected(Instant now, Session& session, ConstBytes bod
   if (is_persistent_rejection(rejected->code) && rejected->frame_type == FrameType::kHello) {
     // Retry later: the allow list may change, or the revocation may be undone.
     session.hello.back_off(now, kRejectedBackoff);
+    messaging_.streams().fail_all(session, {Errc::kUnreachable, "the peer rejected this node", ""});
     hub_client_.handle_evicted(now, session, *rejected);
     if (is_revoked) election_manager_.handle_revoked(now, session);
   }
