@@ -8,7 +8,7 @@
 namespace ginnel::sim {
 namespace {
 
-// A hub and two peers with one stream. The seed's low bits choose the kind of path and the load.
+// A hub and two peers. The seed's low bits choose the stream's path, its load and its server.
 class StreamOutage : public ::testing::TestWithParam<int>, Workload {
  protected:
   // After an outage, for data to flow again or for a restart to be noticed.
@@ -39,7 +39,8 @@ class StreamOutage : public ::testing::TestWithParam<int>, Workload {
       ends_[i].machine = network_.add_peer(i == 0 ? "alice" : "bob", sites_, site);
     }
     ASSERT_TRUE(network_.wait(10s, [&] { return network_.all_peers_online(); }));
-    streams(ends_[0]).open(world_.now(), 1, "bob", "logs", 10s);
+    if (is_to_hub_) ends_[1].machine = hub_;
+    streams(ends_[0]).open(world_.now(), 1, is_to_hub_ ? "hub" : "bob", "logs", 10s);
     world_.poke(ends_[0].machine);
     ASSERT_TRUE(network_.wait(5s, [&] { return ends_[0].stream && ends_[1].stream; }));
     ASSERT_TRUE(exchanges_data());
@@ -114,7 +115,7 @@ class StreamOutage : public ::testing::TestWithParam<int>, Workload {
       if (fault == Fault::kEverything) block(other, hub);
     }
     // Without a hub, nothing tells the peers that the outage is over.
-    if (fault == Fault::kBetweenPeers) world_.crash(hub_);
+    if (fault == Fault::kBetweenPeers && !is_to_hub_) world_.crash(hub_);
     const bool rejects = rng_.chance(0.5), loses_mappings = rng_.chance(0.5);
     run(time, rejects);
     world_.resume(victim);
@@ -131,6 +132,7 @@ class StreamOutage : public ::testing::TestWithParam<int>, Workload {
   }
 
   const bool is_relayed_ = (GetParam() & 1) != 0, is_busy_ = (GetParam() & 2) != 0;
+  const bool is_to_hub_ = !is_relayed_ && (GetParam() & 4) != 0;
   World world_{
       {.seed = static_cast<std::uint64_t>(GetParam()), .trace_entries = 0, .hash_payloads = false}};
   Rng rng_ = world_.fork("outages");
@@ -180,6 +182,13 @@ TEST_P(StreamOutage, RestartEndsTheStream) {
   EXPECT_TRUE(holds_within(kRecovery, [&] { return has_failed(ends_[1 - side]); }));
 }
 
+TEST_P(StreamOutage, GoodbyeEndsTheStream) {
+  network_.node(ends_[1].machine)->leave(world_.now());
+  world_.poke(ends_[1].machine);
+  world_.run_for(1s);
+  EXPECT_TRUE(has_failed(ends_[0]));
+}
+
 TEST_P(StreamOutage, FifteenMinutesOfSilenceEndTheStream) {
   const std::size_t side = rng_.below(2);
   world_.crash(ends_[side].machine);
@@ -189,7 +198,7 @@ TEST_P(StreamOutage, FifteenMinutesOfSilenceEndTheStream) {
   EXPECT_TRUE(has_failed(ends_[1 - side]));
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, StreamOutage, ::testing::Range(0, sweep_size(4, 100)));
+INSTANTIATE_TEST_SUITE_P(Seeds, StreamOutage, ::testing::Range(0, sweep_size(5, 100)));
 
 }  // namespace
 }  // namespace ginnel::sim

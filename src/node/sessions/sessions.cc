@@ -40,6 +40,11 @@ void Sessions::leave(Instant now) {
   dispatcher.stop_accepting();
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->is_ready()) continue;
+    // A relay forwards nothing after our GOODBYE, so those that it carries must leave first.
+    if (session->is_relayed() && !session->is_to_hub()) {
+      packets.send_immediately(now, *session, wire::Goodbye{});
+      continue;
+    }
     (void)sessions_.push_frame(*session, wire::Goodbye{});
     sessions_.expedite(*session, Urgency::kFrames);  // there may be no further turn
   }
