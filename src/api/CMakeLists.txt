@@ -8,15 +8,19 @@ ginnel_module(broker NODE
     broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)
 
+# Futures and the handler thread, which Node and Memberlist share. The first is sans-I/O.
+ginnel_module(executor SOURCES executor.cc future.cc DEPS ginnel::base)
+ginnel_module(threads COLD SOURCES threads/threaded_executor.cc DEPS ginnel_executor ginnel_io)
+
 # The public Node, independent of how it is driven. Sans-I/O.
 ginnel_module(api NODE
-  SOURCES admin.cc driver.cc executor.cc future.cc inline_executor.cc
+  SOURCES admin.cc driver.cc inline_executor.cc
     local_metadata.cc lock.cc node.cc node_impl.cc
     message.cc metadata.cc stream.cc client/call_table.cc client/caller.cc client/client.cc
     client/load_shedder.cc
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
-  DEPS ginnel_broker
+  DEPS ginnel_broker ginnel_executor
   TESTS api_test.cc broker/protocol_test.cc client/load_shedder_test.cc client/wakeup_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
@@ -32,7 +36,7 @@ ginnel_module(backends COLD NODE
   SOURCES ${platform_sources}
     daemon_client/admin_codec.cc embedded/embedded_driver.cc
     embedded/loop_executor.cc embedded/node_factory.cc embedded/node_log.cc
-  DEPS ginnel_admin ginnel_api ginnel_setup ginnel_status)
+  DEPS ginnel_admin ginnel_api ginnel_setup ginnel_status ginnel_threads)
 ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test.cc
   embedded/loop_executor_test.cc ${platform_tests}
   DEPS ginnel_backends ginnel_memberlist)
@@ -41,7 +45,7 @@ ginnel_module(memberlist COLD
   SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
     memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
     memberlist/tuning.cc
-  DEPS ginnel_backends ginnel_gossip
+  DEPS ginnel_api ginnel_gossip ginnel_threads
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
 add_subdirectory(c)

@@ -1,5 +1,5 @@
 // Decides where a node's I/O and its application handlers run: on two threads
-// (embedded/loop_executor.h), or on the caller's thread (inline_executor.h).
+// (threads/threaded_executor.h), or on the caller's thread (inline_executor.h).
 //
 // The waits of this class do not check their condition periodically. One of two events ends them:
 //

@@ -1,9 +1,9 @@
 #include "api/memberlist/memberlist_impl.h"
 
-#include "api/embedded/loop_executor.h"
 #include "api/memberlist/memberlist_options.h"
 #include "api/memberlist/transport_driver.h"
 #include "api/query_request.h"
+#include "api/threads/threaded_executor.h"
 #include "base/printable.h"
 #include "gossip/drop_error.h"
 #include "gossip/member_engine.h"
