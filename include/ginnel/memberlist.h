@@ -9,10 +9,14 @@
 /// @endcode
 ///
 /// Implements the memberlist wire protocol over UDP and TCP, TCP only, or a custom Transport. All
-/// methods are thread-safe and may be called from handlers. Handlers run serially on the member's
-/// thread, so a slow handler delays the member. Handlers must not throw. Calls that wait return a
-/// Future (see future.h). A handler can use then(), but waiting cancels the call, which may still
-/// take effect, and yields kUsage.
+/// methods are thread-safe and may be called from handlers. Calls that wait return a Future (see
+/// future.h).
+///
+/// As in a Node, an I/O thread runs the protocol, and a handler thread runs all handlers and hooks,
+/// one at a time. A slow handler therefore delays only the others. An exception from one is logged.
+/// Messages wait in a queue of 32 MiB, in which each counts 2 KiB more than its size. While that is
+/// full, a warning is logged, datagrams are dropped, and send_reliable() fails at its sender. Other
+/// notifications have queues of their own, so they may overtake messages.
 ///
 /// After fork(), the member is unusable in the child: calls fail with kClosed, sockets are closed
 /// and the destructor does nothing. The parent is unaffected.
@@ -54,8 +58,8 @@ struct MemberSnapshot {
 };
 
 /// A custom transport for datagrams and byte streams. Each instance serves one member and is called
-/// on that member's thread. It may call its Receiver from any thread, but not reentrantly from
-/// within a call by the member.
+/// on that member's I/O thread, so it must neither block nor call the Memberlist. It may call its
+/// Receiver from any thread, but not reentrantly from within a call by the member.
 class GINNEL_EXPORT Transport {
  public:
   using Stream = std::uint64_t;  ///< Assigned by the transport; never reused.
@@ -93,6 +97,9 @@ class GINNEL_EXPORT Transport {
 };
 
 /// Application hooks for events, admission control and custom state. All are optional.
+///
+/// A join waits for accept_alive, accept_merge and local_state, which run as soon as the current
+/// handler returns. With any of them, a handler must therefore not wait for join(), but use then().
 struct Delegate {
   std::function<void(const MemberSnapshot&)> on_join = {};    ///< Also called on rejoin.
   std::function<void(const MemberSnapshot&)> on_leave = {};   ///< Failed or left; see `state`.
@@ -102,19 +109,20 @@ struct Delegate {
   /// Called when another address claims the name of an existing member.
   std::function<void(const MemberSnapshot& existing, const std::string& other)> on_conflict = {};
   std::function<void(Data)> on_message = {};  ///< From send_* or broadcast; no sender.
-  /// Return false to reject the member.
+  /// Return false to reject a member that joins, or a change of its address or metadata.
   std::function<bool(const MemberSnapshot&)> accept_alive = {};
   /// Return false to reject a merge with the cluster that has these members.
   std::function<bool(const std::vector<MemberSnapshot>&)> accept_merge = {};
 
   /// Equivalent to memberlist's LocalState: up to 20 MiB of application data
   /// exchanged in each push/pull. `join` is true during a join. local_state is called for every
-  /// exchange and should be cheap. Unused with app "serf".
+  /// exchange, or once for concurrent ones. Unused with app "serf".
   std::function<Data(bool join)> local_state = {};
   /// Receives another member's local_state, like memberlist's MergeRemoteState.
   std::function<void(Data, bool join)> merge_remote_state = {};
   /// Equivalent to memberlist's PingDelegate. ack_payload returns up to 512 bytes to attach to
-  /// probe ACKs; a longer payload is omitted. Unused with app "serf".
+  /// probe ACKs; a longer payload is omitted. An ACK does not wait for the hook, but carries the
+  /// result of the call that the previous ACK caused. Unused with app "serf".
   std::function<Data()> ack_payload = {};
   /// Called with the RTT and the remote ack_payload of each successful direct probe.
   std::function<void(const MemberSnapshot&, std::chrono::nanoseconds rtt, Data payload)> on_ping =
@@ -200,11 +208,13 @@ class GINNEL_EXPORT Memberlist {
   Memberlist(Memberlist&&) noexcept;
   /// Move assignment.
   Memberlist& operator=(Memberlist&&) noexcept;
-  /// Calls shutdown(). Inside a handler, returns immediately and shuts down in the background.
+  /// Calls shutdown(). Inside a handler, no further handler runs.
   ~Memberlist();
 
   /// Performs a push/pull with each address ("ADDR[:PORT]" or "HOST[:PORT]") and returns how many
   /// responded. Tries once; use set() to keep retrying. Resolves host names before it returns.
+  /// Unless a handler calls it, it completes after the on_join and merge_remote_state that it
+  /// causes.
   ///
   /// Errors: kUnreachable (none responded), kNameTaken, kWrongApp, kTimeout, kClosed, kUsage
   /// (invalid address).
@@ -214,7 +224,8 @@ class GINNEL_EXPORT Memberlist {
   /// shutdown().
   Future<Result<void, Error>> leave(const LeaveOptions& options = {});
   /// Stops immediately. Without a prior leave(), other members detect this as a failure. Later
-  /// calls fail with kClosed.
+  /// calls fail with kClosed. Queued notifications are discarded, except for messages whose
+  /// send_reliable() has succeeded. Outside a handler, waits until those are handled.
   void shutdown();
 
   /// Returns the alive and suspect members, including this one, sorted by name.

@@ -42,7 +42,7 @@ typedef void (*ginnel_memberlist_entry_fn)(void* user, const ginnel_memberlist_e
 /** Receives binary data. */
 typedef void (*ginnel_data_fn)(void* user, const void* data, size_t size);
 
-/** Optional hooks, as in ginnel::gossip::Delegate. They run on the member's thread. Data returned
+/** Optional hooks, as in ginnel::gossip::Delegate. They run on the handler thread. Data returned
  * through `out` must stay valid until the hook is called again. */
 typedef struct ginnel_delegate {
   size_t size;                          /**< Size of this struct. */
@@ -189,7 +189,7 @@ GINNEL_EXPORT int ginnel_memberlist_health_score(ginnel_memberlist* list, int* s
 GINNEL_EXPORT ginnel_future* ginnel_memberlist_query(ginnel_memberlist* list, const char* name,
                                                      const void* data, size_t size,
                                                      const ginnel_query_options* options);
-/** Like ginnel_gossip_on_query(). `handler` runs on the member's thread. */
+/** Like ginnel_gossip_on_query(). `handler` runs on the handler thread. */
 GINNEL_EXPORT ginnel_subscription* ginnel_memberlist_on_query(ginnel_memberlist* list,
                                                               const char* name,
                                                               ginnel_request_fn handler, void* user,

@@ -70,8 +70,7 @@ class GINNEL_EXPORT Metadata {
   /// Waits until this member has once received everything that a synced member had. Until then,
   /// reads may miss keys. A hub or standalone member that finds none relies on what it has saved.
   ///
-  /// Errors: kTimeout (immediately inside a Memberlist's handler), kClock (clock skew keeps entries
-  /// from this member), and the read errors.
+  /// Errors: kTimeout, kClock (clock skew keeps entries from this member), and the read errors.
   Future<Result<void, Error>> wait_synced(std::chrono::nanoseconds timeout) const;
   /// Sets a key.
   Future<Result<void, Error>> put(std::string_view key, std::span<const std::byte> value);

@@ -48,7 +48,7 @@ class GossipMember(NamedTuple):
 class Delegate:
     """The hooks of a `Memberlist`. Override those that you need.
 
-    They run on the member's own thread, so they must return quickly.
+    They run on the member's handler thread, one at a time. A slow one delays only other handlers.
     """
 
     def on_join(self, member: GossipMember) -> None:
@@ -102,7 +102,8 @@ class Memberlist(SubscriptionOwner):
     The arguments are the fields of the C++ `MemberlistOptions`. `tuning` maps the names of `Tuning` fields
     to counts or seconds, and `log` is as in `Node.join()`. Leaving a `with` block calls `shutdown()`.
 
-    In a handler, use `ginnel.start()` for calls that wait. They otherwise raise `Code.USAGE`, but may still take effect.
+    A join needs the hooks `accept_alive`, `accept_merge` and `local_state`. With any of them, a handler must
+    not wait for `join()`, but use `ginnel.start()`.
     """
 
     def __init__(self, name: str | None = None, bind: str = "0.0.0.0:7946", *, advertise: str | None = None,
@@ -208,7 +209,7 @@ class Memberlist(SubscriptionOwner):
         return start_query(lib.ginnel_memberlist_query, self._handle, name, data, timeout, members, tags, max_responses)
 
     def on_query(self, name: str, handler: Callable[[Request], Data | None]) -> Subscription:
-        """Like `Node.on_query()`. `handler` runs on the member's own thread, so it must return quickly."""
+        """Like `Node.on_query()`."""
         callback = query_callback(handler)
         handle = create_handle(lib.ginnel_memberlist_on_query, self._handle, c_string(name), callback, None)
         return Subscription(self, handle, callback)

@@ -42,7 +42,8 @@ ginnel_test(library_test SOURCES embedded/library_test.cc embedded/lifetime_test
   DEPS ginnel_backends ginnel_memberlist)
 
 ginnel_module(memberlist COLD
-  SOURCES memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
+  SOURCES memberlist/hook_runner.cc
+    memberlist/memberlist.cc memberlist/memberlist_impl.cc memberlist/memberlist_keys.cc
     memberlist/memberlist_options.cc memberlist/metadata_watchers.cc memberlist/transport_driver.cc
     memberlist/tuning.cc
   DEPS ginnel_api ginnel_gossip ginnel_threads

@@ -11,7 +11,6 @@ swim::metadata::Key to_store_key(const MetadataKey& key) {
 
 void LocalMetadata::wait_synced(Nanoseconds timeout, ResultCallback<void> done,
                                 const CancelToken& token) {
-  if (!can_wait()) timeout = 0ns;
   executor()->retry(timeout, token, [this, done = std::move(done)](bool is_last) {
     Result<void, Error> out;
     const auto ran = with_store(

@@ -24,8 +24,6 @@ class LocalMetadata : public MetadataBackend {
  private:
   // Runs `work` on the agent's thread, unless the store is unavailable.
   virtual Result<void, Error> with_store(const AgentWork& work) = 0;
-  // Whether the caller may wait for the store, which the agent's own thread cannot.
-  virtual bool can_wait() const { return true; }
   // Calls `done` once the writes so far are on disk, if this member saves them.
   virtual void save(ResultCallback<void> done) = 0;
 

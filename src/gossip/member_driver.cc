@@ -75,7 +75,6 @@ void MemberDriver::pump() {
       dispatch(event);
       more = true;
     });
-    if (loop_->is_forked()) return;  // a handler called fork(), and this is the child process
   }
   flush_datagrams();
   if (metadata_file_) stage_metadata();
@@ -84,7 +83,6 @@ void MemberDriver::pump() {
 }
 
 void MemberDriver::dispatch(const swim::AgentEvent& event) {
-  if (loop_->is_forked()) return;
   const auto* swim_event = std::get_if<swim::Event>(&event);
   if (swim_event == nullptr) {
     handler_(event);

@@ -42,10 +42,6 @@ class MemberDriver {
                                     store::MetadataFile::ErrorHandler on_error);
   /// Calls `done` once the writes so far are saved, or immediately without open_metadata().
   void flush_metadata(store::MetadataFile::Done done);
-  /// See MetadataFile::wait().
-  void wait_for_flushes() {
-    if (metadata_file_) metadata_file_->wait();
-  }
   /// Waits until the metadata store is saved, and stops saving it. The destructor does so too.
   void close_metadata() { metadata_file_.reset(); }
   /// Starts the transport and the protocol.

@@ -190,14 +190,14 @@ def test_damaged_and_blocked_file_is_reported(api, workdir):
     with open(f"{state}/metadata.db", "wb") as file:
         file.write(b"damaged" * 1000)
     with api.Memberlist("a", ANY_PORT, dir=workdir, log=lambda _, text: log.append(text)) as member:
-        assert "metadata.db.damaged" in log[0]
+        assert "metadata.db.damaged" in wait_for("the first line", lambda: log)[0]
         member.metadata.put("first", "v")
         with connect(state) as db:
             db.execute("BEGIN EXCLUSIVE")
             for key, value in (("second", "v"), ("third", "old"), ("third", "new")):
                 with pytest.raises(api.GinnelError, match="in effect, but not saved.*E_FILE"):
                     member.metadata.put(key, value)
-            assert any("metadata is not saved" in line for line in log)
+            wait_for("the report", lambda: any("metadata is not saved" in line for line in log))
         wait_until_saved(state, 3)
     with api.Memberlist("a", ANY_PORT, dir=workdir) as member:
         assert member.metadata.get("third").text == "new"

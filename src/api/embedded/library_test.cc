@@ -146,9 +146,11 @@ TEST(LibraryHandlers, MemberlistCallsEndWithoutTheirTimeout) {
   const auto query = [&] { return member.query("x", {}, {.timeout = 1h}); };
   auto canceled = query();
   std::promise<Errc> in_handler, after_shutdown;
-  canceled.then([&](const auto&) { in_handler.set_value(query().get().error().code); });
+  canceled.then([&](const auto&) {
+    in_handler.set_value(member.join({"127.0.0.1:1"}, {.timeout = 1h}).get().error().code);
+  });
   canceled.cancel();
-  EXPECT_EQ(in_handler.get_future().get(), Errc::kUsage);
+  EXPECT_EQ(in_handler.get_future().get(), Errc::kUnreachable);
   query().then([&](const auto& result) { after_shutdown.set_value(result.error().code); });
   member.shutdown();
   EXPECT_EQ(after_shutdown.get_future().get(), Errc::kClosed);

@@ -1,4 +1,4 @@
-// The public handle. Each call starts on the member's thread.
+// The public handle. Each call starts on the I/O thread.
 #include <ginnel/memberlist.h>
 
 #include "api/memberlist/memberlist_impl.h"
@@ -42,7 +42,7 @@ Result<void, Error> to_result(const Result<void, swim::Drop>& result,
 
 using SendFn = std::function<Result<void, swim::Drop>(swim::Agent&, Instant)>;
 
-// Runs `send` on the member's thread.
+// Runs `send` on the I/O thread.
 Result<void, Error> run_send(MemberlistImpl& impl, const std::string& operation,
                              const SendFn& send) {
   return impl.run(operation, [&](swim::Agent& agent, Instant now) -> Result<void, Error> {
@@ -51,7 +51,7 @@ Result<void, Error> run_send(MemberlistImpl& impl, const std::string& operation,
   });
 }
 
-// Runs `start(agent, now, done, token)` on the member's thread.
+// Runs `start(agent, now, done, token)` on the I/O thread.
 template <class T>
 Future<Result<T, Error>> start_on_agent(MemberlistImpl& impl, std::string_view operation,
                                         const auto& start) {
@@ -98,10 +98,12 @@ struct JoinProgress {
 Memberlist::Memberlist(std::unique_ptr<MemberlistImpl> impl) : impl_(std::move(impl)) {}
 Memberlist::Memberlist(Memberlist&&) noexcept = default;
 Memberlist& Memberlist::operator=(Memberlist&& other) noexcept {
-  if (this != &other) MemberlistImpl::destroy(std::exchange(impl_, std::move(other.impl_)));
+  if (this == &other) return *this;
+  MemberlistImpl::destroy(impl_);
+  impl_ = std::move(other.impl_);
   return *this;
 }
-Memberlist::~Memberlist() { MemberlistImpl::destroy(std::move(impl_)); }
+Memberlist::~Memberlist() { MemberlistImpl::destroy(impl_); }
 
 Result<Memberlist, Error> Memberlist::create(MemberlistOptions options) {
   auto impl = MemberlistImpl::create(std::move(options));
@@ -122,13 +124,17 @@ Future<Result<std::size_t, Error>> Memberlist::join(const std::vector<std::strin
     const auto found = io::resolve(at->host, at->port.value_or(swim::kDefaultPort));
     if (!found.empty()) progress->pending.insert(found.front());
   }
+  const bool is_from_handler = impl_ && impl_->executor()->in_handler();
   return start_on_agent<std::size_t>(
       *impl_, "join", [&](swim::Agent& agent, Instant now, const auto& done, const auto& token) {
         if (invalid) return done(Fail(*invalid));
         const auto finish = [progress, done] { done(progress->result()); };
         if (progress->pending.empty()) return finish();
         for (const Endpoint& target : progress->pending) agent.join(now, target);
-        const auto on_event = [progress, finish](const swim::AgentEvent& event) {
+        // Once nothing is pending, `progress` is constant, so the handler thread may read it.
+        const auto on_event = [progress, finish = impl_->after_hooks(is_from_handler, finish)](
+                                  const swim::AgentEvent& event) {
+          if (progress->pending.empty()) return;
           progress->handle(event);
           if (progress->pending.empty()) finish();
         };

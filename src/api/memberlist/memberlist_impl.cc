@@ -17,20 +17,10 @@ namespace {
 constexpr Nanoseconds kSeedRetryInterval = 3s;
 constexpr Nanoseconds kSeedRefreshInterval = 15s;
 
-MemberState to_public_state(swim::State state) {
-  switch (state) {
-    case swim::State::kAlive: return MemberState::kAlive;
-    case swim::State::kSuspect: return MemberState::kSuspect;
-    case swim::State::kDead: return MemberState::kFailed;
-    case swim::State::kLeft: break;
-  }
-  return MemberState::kLeft;
-}
-
 // Names come from the network, so they are escaped.
-void log_event(const LogHandler& log, const swim::Event& event) {
+void log_event(HookRunner& hooks, const swim::Event& event) {
   const auto about = [&](LogLevel level, const swim::MemberInfo& member, const std::string& text) {
-    log(level, printable(member.name + " (" + member.endpoint.text() + ") " + text));
+    hooks.log(level, printable(member.name + " (" + member.endpoint.text() + ") " + text));
   };
   if (const auto* joined = std::get_if<swim::Joined>(&event)) {
     about(LogLevel::kInfo, joined->member, "joined");
@@ -45,7 +35,7 @@ void log_event(const LogHandler& log, const swim::Event& event) {
   } else if (const auto* taken = std::get_if<swim::NameTaken>(&event)) {
     about(LogLevel::kError, taken->holder, "already has this member's name");
   } else if (const auto* join = std::get_if<swim::JoinFailed>(&event)) {
-    log(LogLevel::kWarning, printable(join_error(*join).text));
+    hooks.log(LogLevel::kWarning, printable(join_error(*join).text));
   }
 }
 
@@ -58,25 +48,14 @@ Error join_error(const swim::JoinFailed& failed) {
   return {code, "join " + failed.via.text() + ": " + failed.reason, ""};
 }
 
-MemberSnapshot to_public_member(const swim::MemberInfo& member) {
-  return {.name = member.name,
-          .address = member.endpoint.text(),
-          .state = to_public_state(member.state),
-          .incarnation = member.incarnation.value(),
-          .meta = member.meta,
-          .suspected_by = member.suspected_by};
-}
-
 Result<std::unique_ptr<MemberlistImpl>, Error> MemberlistImpl::create(MemberlistOptions options) {
-  std::unique_ptr<MemberlistImpl> out(new MemberlistImpl(std::move(options.delegate)));
-  options.delegate = out->delegate_;
+  std::unique_ptr<MemberlistImpl> out(new MemberlistImpl());
   if (auto opened = out->open(std::move(options)); !opened) return Fail(opened.error());
   return out;
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): consumes the options
 Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
-  log_ = options.log;
   auto config = to_agent_config(options);
   if (!config) return Fail(config.error());
   auto keys = parse_keys(options.keys);
@@ -95,12 +74,13 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
     driver_ = std::make_unique<MemberEngine>(*bind, *transport_kind, options.receive_buffer_bytes);
   }
   if (auto done = driver_->open(*config, *std::move(keys), on_event); !done) return done;
-  executor_ = api::make_single_threaded_executor(driver_->loop(), [this] { release_resources(); });
+  executor_ = api::make_threaded_executor(driver_->loop(), [this] { release_resources(); });
+  hooks_.emplace(std::move(options.delegate), std::move(options.log), *executor_, *driver_);
   if (auto done = open_directory(options.dir); !done) return done;
   driver_->enable_seeds({.retry = kSeedRetryInterval, .refresh = kSeedRefreshInterval}, {});
-  driver_->agent().set_delegate(make_swim_delegate());
   if (auto done = driver_->start(); !done) return done;
   driver_->loop().close_on_fork(lock_ ? std::vector{lock_->fd()} : std::vector<int>());
+  is_started_ = true;
   executor_->start();
   return {};
 }
@@ -129,19 +109,16 @@ Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
   if (auto created = io::make_directory(state, 0700); !created) return created;
   if (const int failure = io::set_mode(state, 0700); failure != 0 && !io::is_disk_error(failure))
     return Fail(io::system_error(failure, Errc::kFile, "restrict access to " + state.string()));
-  return driver_->open_metadata(state, [this](const std::string& text) {
-    if (log_ && !executor_->is_muted()) log_(LogLevel::kError, text);
-  });
+  return driver_->open_metadata(
+      state, [this](const std::string& text) { hooks_->log(LogLevel::kError, text); });
 }
 
 // ---- threads ----
 
-// Skips pump() when called from a callback, because the enclosing pump() sends the output.
 bool MemberlistImpl::with_agent(const Work& work) {
-  const bool is_inside = executor_->in_handler();
   return executor_->call([&] {
     work(driver_->agent(), io::now());
-    if (!is_inside) driver_->pump();
+    driver_->pump();
   });
 }
 
@@ -166,16 +143,23 @@ void MemberlistImpl::await(Nanoseconds timeout, const api::CancelToken& token,
 }
 
 void MemberlistImpl::shutdown() {
-  if (!executor_ || executor_->is_forked()) return;
+  if (!is_started_ || executor_->is_forked()) return;
+  hooks_->stop();
   driver_->loop().stop();
-  if (!executor_->in_handler()) std::call_once(joined_, [this] { executor_->shutdown(); });
+  if (executor_->in_handler()) {  // which cannot join its own thread, but can outwait the other
+    executor_->wait_until([] { return false; }, api::kWaitMax, api::Executor::Handlers::kHold);
+  } else {
+    std::call_once(joined_, [this] { executor_->shutdown(); });
+  }
 }
 
-void MemberlistImpl::destroy(std::unique_ptr<MemberlistImpl> impl) {
-  if (!impl) return;
+void MemberlistImpl::destroy(std::unique_ptr<MemberlistImpl>& handle) {
+  if (!handle) return;
+  handle->shutdown();  // first, because the remaining handlers may use `handle`
+  std::unique_ptr<MemberlistImpl> impl = std::move(handle);
   const auto executor = impl->executor_;
   if (executor->is_forked()) {
-    // Leak the object on purpose in a forked child: its thread does not exist here, and its
+    // Leak the object on purpose in a forked child: its threads do not exist here, and its
     // descriptors may now refer to other files.
     (void)impl.release();
   } else if (executor->in_handler()) {
@@ -188,9 +172,10 @@ void MemberlistImpl::destroy(std::unique_ptr<MemberlistImpl> impl) {
 
 void MemberlistImpl::handle(const swim::AgentEvent& event) {
   constexpr std::size_t kQueryWeight = 256;  // the queue then holds as many as the agent keeps open
-  if (executor_->is_muted()) return;
-  if (const auto* inner = std::get_if<swim::Event>(&event)) handle(*inner);
-  if (executor_->is_forked()) return;
+  if (const auto* inner = std::get_if<swim::Event>(&event)) {
+    log_event(*hooks_, *inner);
+    hooks_->handle(*inner);
+  }
   if (std::holds_alternative<swim::LeaveCompleted>(event)) has_left_ = true;
   for (const auto& weak : waiters_) {
     if (const auto waiter = weak.lock()) (*waiter)(event);
@@ -204,59 +189,12 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
   if (watchers_.handle(event)) notify_watchers();
 }
 
-void MemberlistImpl::handle(const swim::Event& event) {
-  if (log_) log_event(log_, event);
-  if (executor_->is_muted()) return;
-  const auto notify = [](const auto& handler, auto&&... operation) {
-    if (handler) handler(std::forward<decltype(operation)>(operation)...);
-  };
-  if (const auto* joined = std::get_if<swim::Joined>(&event)) {
-    notify(delegate_.on_join, to_public_member(joined->member));
-  } else if (const auto* updated = std::get_if<swim::Updated>(&event)) {
-    notify(delegate_.on_update, to_public_member(updated->member));
-  } else if (const auto* suspected = std::get_if<swim::Suspected>(&event)) {
-    notify(delegate_.on_suspect, to_public_member(suspected->member), suspected->by);
-  } else if (const auto* failed = std::get_if<swim::Failed>(&event)) {
-    notify(delegate_.on_leave, to_public_member(failed->member));
-  } else if (const auto* left = std::get_if<swim::Left>(&event)) {
-    notify(delegate_.on_leave, to_public_member(left->member));
-  } else if (const auto* conflict = std::get_if<swim::Conflict>(&event)) {
-    notify(delegate_.on_conflict, to_public_member(conflict->existing), conflict->other.text());
-  } else if (const auto* message = std::get_if<swim::UserMessage>(&event)) {
-    notify(delegate_.on_message, message->bytes);
-  } else if (const auto* alive = std::get_if<swim::AliveApprovalRequest>(&event)) {
-    driver_->agent().resolve_alive(io::now(), alive->id,
-                                   delegate_.accept_alive(to_public_member(alive->member)));
-  } else if (const auto* merge = std::get_if<swim::MergeApprovalRequest>(&event)) {
-    request_approval(*merge);
-  } else if (const auto* state = std::get_if<swim::RemoteState>(&event)) {
-    notify(delegate_.merge_remote_state, state->bytes, state->join);
-  } else if (const auto* ack = std::get_if<swim::AckPayload>(&event)) {
-    const auto member = driver_->agent().member(ack->name);
-    if (member) notify(delegate_.on_ping, to_public_member(*member), ack->rtt, ack->bytes);
-  }
-}
-
-swim::Swim::Delegate MemberlistImpl::make_swim_delegate() const {
-  swim::Swim::Delegate out;
-  if (delegate_.local_state)
-    out.local_state = [this](bool join) {
-      return executor_->is_muted() ? Data() : delegate_.local_state(join);
-    };
-  if (delegate_.ack_payload)
-    out.ack_payload = [this] { return executor_->is_muted() ? Data() : delegate_.ack_payload(); };
-  out.notify_acks = delegate_.merge_remote_state || delegate_.on_ping;
-  return out;
-}
-
-void MemberlistImpl::request_approval(const swim::MergeApprovalRequest& request) {
-  std::vector<MemberSnapshot> members;
-  for (const swim::MemberInfo& member : request.members)
-    members.push_back(to_public_member(member));
-  driver_->agent().resolve_merge(io::now(), request.id, delegate_.accept_merge(members));
-}
-
 // ---- calls ----
+
+api::Executor::Task MemberlistImpl::after_hooks(bool is_from_handler, api::Executor::Task task) {
+  if (is_from_handler) return task;
+  return [this, task = std::move(task)] { hooks_->after_hooks(task); };
+}
 
 bool MemberlistImpl::leave(Instant now) {
   swim::Agent& agent = driver_->agent();
@@ -294,16 +232,14 @@ Result<void, Error> MemberlistImpl::with_store(const AgentWork& work) {
 }
 
 void MemberlistImpl::save(api::ResultCallback<void> done) {
-  const bool ran = with_agent([&](swim::Agent&, Instant) { driver_->flush_metadata(done); });
-  if (ran && !can_wait()) driver_->wait_for_flushes();
+  with_agent([&](swim::Agent&, Instant) { driver_->flush_metadata(done); });
 }
 
 Subscription MemberlistImpl::watch(const api::MetadataKey& prefix, SharedHandler handler) {
   Subscription out;
   const auto ran = with_store([&](swim::Agent&, Instant) {
     out = watchers_.add(executor_, api::to_store_key(prefix), std::move(handler));
-    // The caller may be a handler, and handlers do not nest.
-    driver_->loop().post_unbounded([this] { notify_watchers(); });
+    notify_watchers();
   });
   if (!ran) return Subscription(ran.error());
   return out;

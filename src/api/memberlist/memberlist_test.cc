@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <future>
 #include <map>
 #include <mutex>
 #include <set>
@@ -520,6 +521,121 @@ TEST(Memberlist, WaitsForSeedsMetadata) {
   ASSERT_TRUE(b.set(a.address()));
   EXPECT_TRUE(b.metadata().wait_synced(20s).get());
   EXPECT_EQ(value(b, "k"), "configured");
+}
+
+// Blocks handlers until it is opened.
+class Gate {
+ public:
+  void pass() {
+    was_reached = true;
+    opened_.wait();
+  }
+  void open() { promise_.set_value(); }
+
+  std::atomic<bool> was_reached = false;
+
+ private:
+  std::promise<void> promise_;
+  std::shared_future<void> opened_ = promise_.get_future();
+};
+
+TEST(Memberlist, AnswersProbesWhileAnyHandlerBlocks) {
+  for (const std::string hook :
+       {"on_message", "on_join", "accept_alive", "accept_merge", "local_state",
+        "merge_remote_state", "ack_payload", "log", "watch"}) {
+    Gate gate;
+    const auto enter = [&](std::string_view name) {
+      if (name == hook) gate.pass();
+      return true;
+    };
+    MemberlistOptions options = make_options("a");
+    options.delegate = {
+        .on_join = [&](const auto&) { enter("on_join"); },
+        .on_message = [&](const auto&) { enter("on_message"); },
+        .accept_alive = [&](const auto&) { return enter("accept_alive"); },
+        .accept_merge = [&](const auto&) { return enter("accept_merge"); },
+        .local_state = [&](bool) { return Data(enter("local_state")); },
+        .merge_remote_state = [&](const auto&, bool) { enter("merge_remote_state"); },
+        .ack_payload = [&] { return Data(enter("ack_payload")); }};
+    options.log = [&](LogLevel, std::string_view) { enter("log"); };
+    Memberlist a = Memberlist::create(options).value();
+    const std::string address = a.address();
+    const auto watch = a.metadata().watch("", [&](const SharedValue&) { enter("watch"); });
+    EXPECT_TRUE(a.metadata().put("k", "v").get());
+
+    options = make_options("b");
+    options.delegate.local_state = [](bool) { return Data(1); };
+    Memberlist b = Memberlist::create(options).value();
+    (void)b.join({address});
+    EXPECT_TRUE(eventually([&] { return b.send_to(address, bytes("x")) && gate.was_reached; }))
+        << hook;
+    // A ping to itself passes through the socket, and does not depend on the join.
+    EXPECT_TRUE(eventually([&] { return static_cast<bool>(a.ping("a").get()); })) << hook;
+    gate.open();
+  }
+}
+
+// Each message that was confirmed is handled, even if the member shuts down first.
+TEST(Memberlist, RefusesReliableMessagesWhileItsQueueIsFull) {
+  for (const char* app : {"none", "ginnel"}) {
+    Gate gate;
+    std::atomic<int> handled = 0;
+    std::atomic<bool> warned = false;
+    MemberlistOptions options = make_options("a");
+    options.app = app;
+    options.compress = false;
+    Memberlist a = Memberlist::create(options).value();
+    options.name = "b";
+    options.delegate.on_message = [&](const Data&) {
+      gate.pass();
+      if (++handled > 2) std::this_thread::sleep_for(5ms);
+    };
+    options.log = [&](LogLevel, std::string_view line) {
+      if (line.starts_with("the handlers are too slow")) warned = true;
+    };
+    Memberlist b = Memberlist::create(options).value();
+    ASSERT_TRUE(a.join({b.address()}).get());
+    const Data message(1 << 20);
+    int confirmed = 0;
+    while (confirmed < 100 && a.send_reliable("b", message).get()) ++confirmed;
+    EXPECT_GE(confirmed, 32);
+    EXPECT_LE(confirmed, 33);
+    gate.open();
+    EXPECT_TRUE(eventually([&] { return warned.load(); }));
+    b.shutdown();
+    EXPECT_EQ(handled, confirmed);
+  }
+}
+
+TEST(Memberlist, JoinCompletesAfterItsHooks) {
+  MemberlistOptions options = make_options("a");
+  options.delegate.local_state = [](bool) { return Data(1); };
+  Memberlist a = Memberlist::create(options).value();
+  std::atomic<bool> has_joined = false, has_merged = false;
+  const auto slowly = [](bool value) {
+    std::this_thread::sleep_for(20ms);
+    return value;
+  };
+  options = make_options("b");
+  options.delegate.accept_alive = [&](const auto&) { return slowly(true); };
+  options.delegate.on_join = [&](const auto& member) { has_joined = slowly(member.name == "a"); };
+  options.delegate.merge_remote_state = [&](const Data&, bool) { has_merged = slowly(true); };
+  Memberlist b = Memberlist::create(options).value();
+  ASSERT_TRUE(b.join({a.address()}).get());
+  EXPECT_TRUE(has_joined && has_merged);
+}
+
+TEST(Memberlist, LogsAnExceptionFromAHookAndRejects) {
+  std::atomic<bool> logged = false;
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  MemberlistOptions options = make_options("b");
+  options.delegate.accept_merge = [](const auto&) -> bool { throw std::runtime_error("boom"); };
+  options.log = [&](LogLevel, std::string_view line) {
+    if (line.ends_with("boom")) logged = true;
+  };
+  Memberlist b = Memberlist::create(options).value();
+  EXPECT_EQ(b.join({a.address()}).get().error().code, Errc::kDenied);
+  EXPECT_TRUE(logged);
 }
 
 }  // namespace

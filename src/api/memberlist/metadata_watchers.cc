@@ -7,7 +7,9 @@ namespace ginnel::gossip {
 
 struct MetadataWatchers::Watcher {
   swim::metadata::Watch watch;
+  std::shared_ptr<api::Executor> executor;
   api::Listener<SharedValue> listener;
+  bool is_in_flight = false;
 };
 
 Subscription MetadataWatchers::add(const std::shared_ptr<api::Executor>& executor,
@@ -15,6 +17,7 @@ Subscription MetadataWatchers::add(const std::shared_ptr<api::Executor>& executo
   std::erase_if(watchers_, [](const auto& weak) { return weak.expired(); });
   const std::shared_ptr<Watcher> watcher(
       new Watcher{swim::metadata::Watch(prefix, swim::metadata::Watch::Match::kPrefix),
+                  executor,
                   {executor, std::move(handler)}});
   watchers_.push_back(watcher);
   return Subscription([watcher] { watcher->listener.close(); });
@@ -36,17 +39,27 @@ bool MetadataWatchers::handle(const swim::AgentEvent& event) {
 }
 
 void MetadataWatchers::deliver(const swim::metadata::Store& store) {
-  const auto watchers = watchers_;  // a handler may call add()
-  for (const auto& weak : watchers) {
-    const auto watcher = weak.lock();
-    while (watcher && watcher->listener.is_open()) {
-      auto update = watcher->watch.peek(store);
-      if (!update) break;
-      watcher->watch.pop(*update);
-      watcher->listener.call({update->key.name, std::move(update->value), update->version.text(),
-                              update->version.writer, update->deleted});
-    }
+  for (const auto& weak : watchers_) {
+    if (const auto watcher = weak.lock()) deliver_next(watcher, store);
   }
+}
+
+void MetadataWatchers::deliver_next(const std::shared_ptr<Watcher>& watcher,
+                                    const swim::metadata::Store& store) {
+  if (watcher->is_in_flight || !watcher->listener.is_open()) return;
+  auto update = watcher->watch.peek(store);
+  if (!update) return;
+  watcher->watch.pop(*update);
+  watcher->is_in_flight = true;
+  SharedValue value{update->key.name, std::move(update->value), update->version.text(),
+                    update->version.writer, update->deleted};
+  watcher->executor->dispatch(watcher.get(), [watcher, &store, value = std::move(value)] {
+    watcher->listener.call(value);
+    watcher->executor->post([watcher, &store] {
+      watcher->is_in_flight = false;
+      deliver_next(watcher, store);
+    });
+  });
 }
 
 }  // namespace ginnel::gossip

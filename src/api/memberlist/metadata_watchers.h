@@ -1,4 +1,4 @@
-// The metadata watches of a standalone member. Runs on the member's thread.
+// The metadata watches of a standalone member. I/O thread only.
 #pragma once
 #include <ginnel/metadata.h>
 
@@ -14,11 +14,14 @@ class MetadataWatchers {
                    const swim::metadata::Key& prefix, SharedHandler handler);
   // Returns true if deliver() is due.
   bool handle(const swim::AgentEvent& event);
-  // Calls the handlers until they have seen all of `store`.
+  // Passes changes to the handler thread until the handlers have seen all of `store`. Each watch
+  // has at most one in flight, so a slow handler sees later changes coalesced.
   void deliver(const swim::metadata::Store& store);
 
  private:
   struct Watcher;
+  static void deliver_next(const std::shared_ptr<Watcher>& watcher,
+                           const swim::metadata::Store& store);
   std::vector<std::weak_ptr<Watcher>> watchers_;  // owned by their subscriptions
 };
 

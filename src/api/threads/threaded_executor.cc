@@ -64,15 +64,13 @@ class CallThread {
   std::unique_ptr<std::thread> thread_;
 };
 
-class ThreadedExecutor : public Executor {
+class ThreadedExecutor final : public Executor {
  public:
-  explicit ThreadedExecutor(io::EventLoop& events) : events_(events), handle_(events) {}
+  ThreadedExecutor(io::EventLoop& events, Task on_stopped)
+      : events_(events), handle_(events), on_stopped_(std::move(on_stopped)) {}
 
   void start() override {
-    io_thread_ = io::thread_without_signals([this] {
-      const io::DisallowBlocking control_thread;
-      run_io();
-    });
+    io_thread_ = io::thread_without_signals([this] { run_io(); });
     handler_thread_ = io::thread_without_signals([this] { run_handlers(); });
   }
   void shutdown() override {
@@ -133,14 +131,17 @@ class ThreadedExecutor : public Executor {
     stopped_.notify_all();
   }
 
- protected:
+ private:
   void wake_handlers() override { work_.signal(); }
   void set_alarm(Instant time) override { events_.set(alarm_, time); }
   void run_io() {
     io_id_ = std::this_thread::get_id();
-    events_.run([this] { end_turn(); });
-    if (is_forked()) return;  // a handler on this thread called fork(), and this is the child
+    {
+      const io::DisallowBlocking control_thread;
+      events_.run([this] { end_turn(); });
+    }
     handle_.detach();
+    if (on_stopped_) on_stopped_();
     io_id_ = std::thread::id();
     finished_ = true;
     for (EventCount* waiters : {&calls_, &changes_, &work_}) waiters->signal();
@@ -159,6 +160,7 @@ class ThreadedExecutor : public Executor {
 
   io::EventLoop& events_;
   LoopHandle handle_;
+  const Task on_stopped_;
   const io::Alarm alarm_ = events_.add_alarm([this] { run_retries(); });
   std::thread io_thread_, handler_thread_;
   std::atomic<std::thread::id> io_id_{}, handler_id_{};
@@ -167,50 +169,12 @@ class ThreadedExecutor : public Executor {
   std::atomic<bool> stopped_{false};
 };
 
-class SingleThreadedExecutor final : public ThreadedExecutor {
- public:
-  SingleThreadedExecutor(io::EventLoop& events, Task on_stopped)
-      : ThreadedExecutor(events), on_stopped_(std::move(on_stopped)) {}
-
-  void start() override {
-    io_thread_ = io::thread_without_signals([this] {
-      handler_id_ = std::this_thread::get_id();
-      run_io();
-      if (is_forked()) return;
-      on_stopped_();
-      finish_handlers();
-      handler_id_ = std::thread::id();
-    });
-  }
-  Result<void, Error> future_step(const std::future<void>& ready, Nanoseconds max_wait) override {
-    if (!in_handler()) return ThreadedExecutor::future_step(ready, max_wait);
-    return Fail(Error{Errc::kUsage, "cannot block inside a callback", "use Future::then()"});
-  }
-
- private:
-  void wake_handlers() override {
-    post([this] {
-      while (run_handler()) {
-      }
-    });
-  }
-
-  const Task on_stopped_;
-};
-
 }  // namespace
 
 void warn_on_stderr(const std::string& text) { std::fprintf(stderr, "ginnel: %s\n", text.c_str()); }
 
-std::shared_ptr<Executor> make_threaded_executor(io::EventLoop& events) {
-  const auto out = std::make_shared<ThreadedExecutor>(events);
-  out->on_warning(warn_on_stderr);
-  return out;
-}
-
-std::shared_ptr<Executor> make_single_threaded_executor(io::EventLoop& events,
-                                                        Executor::Task on_stopped) {
-  const auto out = std::make_shared<SingleThreadedExecutor>(events, std::move(on_stopped));
+std::shared_ptr<Executor> make_threaded_executor(io::EventLoop& events, Executor::Task on_stopped) {
+  const auto out = std::make_shared<ThreadedExecutor>(events, std::move(on_stopped));
   out->on_warning(warn_on_stderr);
   return out;
 }

@@ -6,13 +6,10 @@
 namespace ginnel::api {
 
 // start() creates the threads. Make `events` stop before calling shutdown(), and keep it alive
-// until that returns. Warnings go to standard error.
-std::shared_ptr<Executor> make_threaded_executor(io::EventLoop& events);
-
-// Like that, but handlers run on the I/O thread, so they cannot wait for a Future. That thread
-// calls `on_stopped` when the loop has stopped.
-std::shared_ptr<Executor> make_single_threaded_executor(io::EventLoop& events,
-                                                        Executor::Task on_stopped);
+// until that returns. The I/O thread ends with `on_stopped`, which may block. Warnings go to
+// standard error.
+std::shared_ptr<Executor> make_threaded_executor(io::EventLoop& events,
+                                                 Executor::Task on_stopped = nullptr);
 
 // See Executor::spawn().
 FutureState::ThreadWait spawn_thread(Executor::Task task);

@@ -93,6 +93,7 @@ class Agent {
   void set_heartbeats(Instant now, bool on);
   void resolve_alive(Instant now, ApprovalId id, bool accept);
   void resolve_merge(Instant now, ApprovalId id, bool accept);
+  void provide_state(Instant now, bool join, ConstBytes state);
   // Replaces the tags with raw metadata. Fails with kTooLarge.
   Result<void, Drop> set_meta(Instant now, ConstBytes meta);
 

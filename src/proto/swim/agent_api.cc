@@ -46,7 +46,19 @@ void Agent::set_delegate(Swim::Delegate delegate) {
 }
 
 void Agent::install_delegate() {
-  swim_.set_delegate(app_ == AppProtocol::kSerf ? Swim::Delegate() : delegate_);
+  Swim::Delegate delegate = app_ == AppProtocol::kSerf ? Swim::Delegate() : delegate_;
+  if (app_ == AppProtocol::kGinnel && delegate.accepts_message) {
+    delegate.accepts_message = [this](ConstBytes message) {
+      return message.empty() || message[0] != kUserEnvelope ||
+             delegate_.accepts_message(message.subspan(1));
+    };
+  }
+  swim_.set_delegate(std::move(delegate));
+}
+
+void Agent::provide_state(Instant now, bool join, ConstBytes state) {
+  swim_.provide_state(now, join, state);
+  process_events(now);
 }
 
 Result<void, Drop> Agent::send_best_effort(Instant, std::string_view name, ConstBytes message) {

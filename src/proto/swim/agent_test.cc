@@ -237,12 +237,7 @@ TEST(Agent, DeliversDelegateStateAndAckPayload) {
     AgentCluster a;
     for (std::size_t i = 0; i < 2; ++i) {
       a.add(make_config(app));
-      a[i].set_delegate({.local_state =
-                             [i](bool join) {
-                               const std::string text =
-                                   (join ? "join " : "sync ") + std::to_string(i);
-                               return to_vector(bytes_of(text));
-                             },
+      a[i].set_delegate({.has_state = true,
                          .ack_payload = [i] { return ByteVector(i + 1, std::byte{0x70}); },
                          .notify_acks = true});
     }
@@ -270,9 +265,8 @@ TEST(Agent, OmitsOversizedAckPayload) {
   AgentCluster a;
   a.add(make_config(AppProtocol::kNone));
   a.add(make_config(AppProtocol::kNone));
-  a[1].set_delegate(
-      {.local_state = {}, .ack_payload = [] { return ByteVector(513); }, .notify_acks = false});
-  a[0].set_delegate({.local_state = {}, .ack_payload = {}, .notify_acks = true});
+  a[1].set_delegate({.ack_payload = [] { return ByteVector(513); }, .notify_acks = false});
+  a[0].set_delegate({.notify_acks = true});
   a.join(1, 0);
   a.run(30s);
   ASSERT_FALSE(a.events_of<AckPayload>(0).empty());

@@ -511,5 +511,21 @@ TEST(Cluster, AliveWaitsForApproval) {
   EXPECT_EQ(c[0].alive_count(), 2u);
 }
 
+TEST(Cluster, RefutationDoesNotWaitForApproval) {
+  Cluster c;
+  Config vetoing = Config::lan();
+  vetoing.approve_alive = true;
+  c.add(vetoing);
+  c.join(c.add(), 0);
+  c.run(100ms);
+  c[0].resolve_alive(c.now(), c.events_of<AliveApprovalRequest>(0).at(0).id, true);
+  c.pause(1);
+  c.run(3s);
+  ASSERT_EQ(c.state(0, 1), State::kSuspect);
+  c.resume(1);
+  c.run(30s);
+  EXPECT_TRUE(c.events_of<Failed>(0).empty());
+}
+
 }  // namespace
 }  // namespace ginnel::swim

@@ -20,8 +20,8 @@ bool is_any_of(const Event& event) {
 // bounded by the tables of streams, pings and approvals.
 bool must_deliver(const Event& event) {
   return is_any_of<LeaveDone, JoinDone, JoinFailed, NameTaken, SendDone, PingDone,
-                   AliveApprovalRequest, MergeApprovalRequest, StreamOpen, StreamWrite,
-                   StreamClose>(event);
+                   AliveApprovalRequest, MergeApprovalRequest, StateRequest, StreamOpen,
+                   StreamWrite, StreamClose>(event);
 }
 
 }  // namespace

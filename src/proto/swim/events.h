@@ -160,6 +160,11 @@ struct MergeApprovalRequest {
   std::vector<MemberInfo> members;
 };
 
+// A push/pull waits for Swim::provide_state(). See Swim::Delegate.
+struct StateRequest {
+  bool join = false;
+};
+
 // --- TCP commands for the driver. StreamClose must flush pending writes first.
 struct StreamOpen {
   StreamId stream;
@@ -177,7 +182,8 @@ using EventVariant =
     std::variant<Joined, Updated, Suspected, SuspicionCleared, Failed, Left, Reaped, Refuted,
                  Conflict, UserMessage, KeyMismatch, RemoteState, AckPayload, LeaveDone, JoinDone,
                  JoinFailed, NameTaken, VersionsAdopted, SendDone, PingDone, MergeRejected,
-                 AliveApprovalRequest, MergeApprovalRequest, StreamOpen, StreamWrite, StreamClose>;
+                 AliveApprovalRequest, MergeApprovalRequest, StateRequest, StreamOpen, StreamWrite,
+                 StreamClose>;
 // A distinct type, so that the variant's large special member functions are compiled only in
 // events.cc.
 struct Event : EventVariant {

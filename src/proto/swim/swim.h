@@ -37,7 +37,8 @@ class Swim {
   static constexpr std::size_t kDatagramsMax = 4096;
   static constexpr std::size_t kStreamsMax = 512;
   static constexpr std::size_t kPendingPingsMax = 1024;
-  static constexpr std::size_t kPendingApprovalsMax = 256;
+  static constexpr std::size_t kPendingAlivesMax = 16'384;  // a join may need one for each member
+  static constexpr std::size_t kPendingMergesMax = 256;     // with kStreamsBufferedMax in total
   // Rate limit for outgoing key mismatch notices.
   static constexpr std::size_t kNoticesPerSecond = 16;
   static constexpr Nanoseconds kKeyMismatchInterval = 10s;
@@ -94,12 +95,14 @@ class Swim {
   void set_user_digest(std::function<std::uint64_t()> summary) {
     user_digest_ = std::move(summary);
   }
-  // Optional callbacks whose results are appended to the user state and the ack payload. They are
-  // invoked on demand, and may call into Swim but must not start a push/pull.
+  // The application's part in the protocol. Its state and payload are appended to those above. The
+  // callbacks are optional, and must return at once.
   struct Delegate {
-    std::function<ByteVector(bool join)> local_state;
+    bool has_state = false;                   // each push/pull emits StateRequest
     std::function<ByteVector()> ack_payload;  // omitted if over kAckPayloadBytesMax
     bool notify_acks = false;                 // emit AckPayload even for direct acks without one
+    // Returns false to refuse a message on a stream, so that its sender sees a failure.
+    std::function<bool(ConstBytes message)> accepts_message;
   };
   void set_delegate(Delegate delegate) { delegate_ = std::move(delegate); }
 
@@ -130,6 +133,8 @@ class Swim {
 
   void resolve_alive(Instant now, ApprovalId id, bool accept);
   void resolve_merge(Instant now, ApprovalId id, bool accept);
+  // Continues all push/pulls of this kind that wait for the application's state.
+  void provide_state(Instant now, bool join, ConstBytes state);
 
   void handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes datagram);
   void handle_timeout(Instant now);
@@ -215,7 +220,9 @@ class Swim {
     Instant start;
     std::variant<Relay, MoveCheck, AppPing> purpose;
   };
-  struct Inbound {};
+  struct Inbound {
+    std::size_t held_bytes = 0;  // of a complete request that waits for provide_state()
+  };
   struct PushPull {
     bool join = false;
   };
@@ -234,6 +241,7 @@ class Swim {
     StreamReader reader;
     std::variant<Inbound, PushPull, StreamPing, ReconnectPing, NameConflictCheck, UserSend> purpose;
     Instant opened_at;
+    std::optional<bool> awaits_state{};  // the `join` of its StateRequest
   };
   struct MergeOrigin {
     Endpoint peer;
@@ -300,8 +308,10 @@ class Swim {
   void expedite_push_pull(Instant now);
   void reconnect(Instant now);
   void push_pull_with(Instant now, const Endpoint& to, PushPull purpose);
-  ByteVector local_state(bool join) const;
-  ByteVector local_user_state(bool join) const;
+  void request_state(Stream& stream, bool join);
+  void answer_push_pull(Instant now, StreamId id, Stream& stream, ConstBytes app_state);
+  ByteVector local_state(bool join, ConstBytes app_state) const;
+  ByteVector local_user_state(ConstBytes app_state) const;
   void handle_remote_state(Instant now, const PushPullReader& remote, ConstBytes body,
                            const MergeOrigin& origin);
   enum class Initiator { kLocal, kRemote };
@@ -330,6 +340,9 @@ class Swim {
   // swim_stream.cc
   std::optional<StreamId> open_stream(Instant now, const Endpoint& to, ConstBytes message,
                                       decltype(Stream::purpose) purpose, std::uint8_t encryption);
+  std::optional<StreamId> add_stream(Instant now, const Endpoint& to,
+                                     decltype(Stream::purpose) purpose);
+  void dial(StreamId id, ConstBytes message, std::uint8_t encryption);
   void handle_request(Instant now, StreamId id, Stream& stream);
   void handle_reply(Instant now, StreamId id, Stream& stream);
   void reply(StreamId id, ConstBytes message);

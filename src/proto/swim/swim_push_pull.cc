@@ -90,28 +90,62 @@ void Swim::reconnect(Instant now) {
 }
 
 void Swim::push_pull_with(Instant now, const Endpoint& to, PushPull purpose) {
-  const bool join = purpose.join;
-  const auto stream = open_stream(now, to, local_state(join), std::move(purpose), 1);
-  if (!stream && join) events_.push_back(JoinFailed{to, JoinError::kBusy, "too many streams"});
+  const auto id = add_stream(now, to, purpose);
+  if (!id) {
+    if (purpose.join) events_.push_back(JoinFailed{to, JoinError::kBusy, "too many streams"});
+  } else if (delegate_.has_state) {
+    request_state(streams_.at(*id), purpose.join);
+  } else {
+    dial(*id, local_state(purpose.join, {}), 1);
+  }
+}
+
+void Swim::request_state(Stream& stream, bool join) {
+  stream.awaits_state = join;
+  events_.push_back(StateRequest{join});
+}
+
+void Swim::provide_state(Instant now, bool join, ConstBytes state) {
+  std::vector<StreamId> waiting;
+  for (const auto& [id, stream] : streams_) {
+    if (stream.awaits_state == join) waiting.push_back(id);
+  }
+  for (const StreamId id : waiting) {
+    Stream& stream = streams_.at(id);
+    stream.awaits_state.reset();
+    if (std::holds_alternative<Inbound>(stream.purpose))
+      answer_push_pull(now, id, stream, state);
+    else
+      dial(id, local_state(join, state), 1);
+  }
+  arm_gossip(now);
+}
+
+// As in memberlist, responds with the pre-merge state and echoes the Join flag.
+void Swim::answer_push_pull(Instant now, StreamId id, Stream& stream, ConstBytes app_state) {
+  const ConstBytes body = stream.reader.body();
+  const auto remote = PushPullReader::parse(body);
+  if (!remote) return reject_stream(now, id, remote.error());
+  maybe_adopt_versions(now, *remote, Initiator::kRemote);
+  reply(id, local_state(remote->header().join, app_state));
+  handle_remote_state(now, *remote, body, {stream.peer});
+  close_stream(id);
 }
 
 // If both parts together are too large, the application's part is left out.
-ByteVector Swim::local_user_state(bool join) const {
+ByteVector Swim::local_user_state(ConstBytes app_state) const {
   ByteVector out = user_state_ ? user_state_() : ByteVector();
   if (out.size() > kStreamBytesMax) out.clear();
-  if (!delegate_.local_state) return out;
-  const ByteVector app_state = delegate_.local_state(join);
-  if (out.size() + app_state.size() <= kStreamBytesMax)
+  if (delegate_.has_state && out.size() + app_state.size() <= kStreamBytesMax)
     out.insert(out.end(), app_state.begin(), app_state.end());
   return out;
 }
 
 // Omits retired members, which memberlist would have removed. With heartbeats off it also omits the
 // local member, whose entry would eventually look like a rejoin. In a Star it omits all others.
-ByteVector Swim::local_state(bool join) const {
+ByteVector Swim::local_state(bool join, ConstBytes app_state) const {
   ByteVector out;
-  const ByteVector user_state =
-      local_user_state(join);  // first, since the callback may mutate the table
+  const ByteVector user_state = local_user_state(app_state);
   const Member* const self = &members_.self();
   using Members = std::span<const Member* const>;
   const Members order = star() ? Members(&self, 1) : Members(members_.table().probe_order());
@@ -162,7 +196,12 @@ void Swim::handle_remote_state(Instant now, const PushPullReader& remote, ConstB
     if (origin.is_local_join) finish_join(origin.peer);
     return;
   }
-  if (pending_merges_.size() == kPendingApprovalsMax) return count_drop(Drop::kQueueFull);
+  std::size_t pending_bytes = body.size();
+  for (const auto& [id, pending] : pending_merges_) pending_bytes += pending.body.size();
+  if (pending_merges_.size() == kPendingMergesMax || pending_bytes > kStreamsBufferedMax) {
+    count_drop(Drop::kQueueFull);
+    return reject_merge(origin, JoinError::kBusy, "too many merges await approval");
+  }
   const ApprovalId id(++last_approval_id_);
   MergeApprovalRequest request{.id = id};
   PushPullReader reader = remote;

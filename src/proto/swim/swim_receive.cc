@@ -163,7 +163,11 @@ void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
   const bool stale = known != nullptr && !known->retired && known->state != State::kLeft &&
                      !members_.is_newer(alive.incarnation, known->incarnation);
   if (stale) return;
-  if (pending_alives_.size() == kPendingApprovalsMax) return count_drop(Drop::kQueueFull);
+  // A refutation must not wait for the application, or its delay would fail a healthy member.
+  const bool is_approved = known != nullptr && !known->is_dead_or_left() &&
+                           known->endpoint == alive.endpoint && equal(known->meta, alive.meta);
+  if (is_approved) return apply_alive(now, alive);
+  if (pending_alives_.size() == kPendingAlivesMax) return count_drop(Drop::kQueueFull);
   const ApprovalId id(++last_approval_id_);
   pending_alives_.emplace(id, MemberInfo::from(alive, State::kAlive, now));
   events_.push_back(AliveApprovalRequest{id, pending_alives_.at(id)});

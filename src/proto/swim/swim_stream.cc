@@ -8,18 +8,28 @@ namespace ginnel::swim {
 std::optional<StreamId> Swim::open_stream(Instant now, const Endpoint& to, ConstBytes message,
                                           decltype(Stream::purpose) purpose,
                                           std::uint8_t encryption) {
+  const auto id = add_stream(now, to, std::move(purpose));
+  if (id) dial(*id, message, encryption);
+  return id;
+}
+
+std::optional<StreamId> Swim::add_stream(Instant now, const Endpoint& to,
+                                         decltype(Stream::purpose) purpose) {
   if (streams_.size() >= kStreamsMax) {
     count_drop(Drop::kQueueFull);
     return std::nullopt;
   }
   const StreamId id(++last_stream_id_);
-  ByteVector bytes;
-  framer_.seal_stream(message, Framer::Side::kDialer, encryption, rng_, bytes);
   streams_.emplace(id, Stream{to, StreamReader(Framer::Side::kDialer), std::move(purpose), now});
   stream_deadlines_.set(id, now + config_.tcp_timeout);
-  events_.push_back(StreamOpen{id, to});
-  events_.push_back(StreamWrite{id, std::move(bytes)});
   return id;
+}
+
+void Swim::dial(StreamId id, ConstBytes message, std::uint8_t encryption) {
+  ByteVector bytes;
+  framer_.seal_stream(message, Framer::Side::kDialer, encryption, rng_, bytes);
+  events_.push_back(StreamOpen{id, streams_.at(id).peer});
+  events_.push_back(StreamWrite{id, std::move(bytes)});
 }
 
 Result<StreamId, Drop> Swim::send_reliable(Instant now, std::string_view name, ConstBytes message) {
@@ -51,7 +61,7 @@ std::optional<StreamId> Swim::accept_stream(Instant now, const Endpoint& from) {
 
 void Swim::handle_stream_data(Instant now, StreamId id, ConstBytes bytes) {
   const auto it = streams_.find(id);
-  if (it == streams_.end()) return;
+  if (it == streams_.end() || it->second.awaits_state) return;
   Stream& stream = it->second;
   const bool inbound = std::holds_alternative<Inbound>(stream.purpose);
   const Address host = stream.peer.address;
@@ -86,19 +96,25 @@ void Swim::handle_request(Instant now, StreamId id, Stream& stream) {
     case MessageType::kUser: {
       const auto message = parse_user(body);
       if (!message) return reject_stream(now, id, message.error());
-      handle_user_message(stream.peer, *message, /*reliable=*/true);
+      if (!delegate_.accepts_message || delegate_.accepts_message(*message)) {
+        handle_user_message(stream.peer, *message, /*reliable=*/true);
+      } else {  // a close without an error would confirm the message
+        count_drop(Drop::kQueueFull);
+        reply(id, encode(ErrorReply{name_of(Drop::kQueueFull)}));
+      }
       break;
     }
     case MessageType::kPushPull: {
       if (config_.authenticator && !config_.authenticator->allow_state_pull(now, stream.peer))
         return reject_stream(now, id, Drop::kQueueFull);
+      if (!delegate_.has_state) return answer_push_pull(now, id, stream, {});
       const auto remote = PushPullReader::parse(body);
       if (!remote) return reject_stream(now, id, remote.error());
-      maybe_adopt_versions(now, *remote, Initiator::kRemote);
-      // As in memberlist, respond with the pre-merge state and echo the Join flag.
-      reply(id, local_state(remote->header().join));
-      handle_remote_state(now, *remote, body, {stream.peer});
-      break;
+      if (!buffered_bytes_.has_capacity(stream.peer.address, body.size()))
+        return reject_stream(now, id, Drop::kQueueFull);
+      buffered_bytes_.add(stream.peer.address, body.size());
+      std::get<Inbound>(stream.purpose).held_bytes = body.size();
+      return request_state(stream, remote->header().join);
     }
     default: return reject_stream(now, id, Drop::kUnknownType);
   }
@@ -151,9 +167,10 @@ void Swim::reply(StreamId id, ConstBytes message) {
 void Swim::close_stream(StreamId id) {
   const auto it = streams_.find(id);
   if (it == streams_.end()) return;
-  if (std::holds_alternative<Inbound>(it->second.purpose)) {
+  if (const auto* inbound = std::get_if<Inbound>(&it->second.purpose)) {
     --inbound_;
-    buffered_bytes_.remove(it->second.peer.address, it->second.reader.buffered_bytes());
+    buffered_bytes_.remove(it->second.peer.address,
+                           it->second.reader.buffered_bytes() + inbound->held_bytes);
   }
   streams_.erase(it);
   stream_deadlines_.stop(id);

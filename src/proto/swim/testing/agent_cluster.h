@@ -139,8 +139,17 @@ class AgentCluster {
       if (const auto* open = std::get_if<StreamOpen>(inner)) return open_stream(i, *open);
       if (const auto* write = std::get_if<StreamWrite>(inner)) return write_stream(i, *write);
       if (const auto* close = std::get_if<StreamClose>(inner)) return close_stream(i, *close);
+      if (const auto* request = std::get_if<StateRequest>(inner)) return provide_state(i, *request);
     }
     nodes_[i]->events.push_back(std::move(event));
+  }
+  // The state of n1 is "join 1" or "sync 1".
+  void provide_state(std::size_t i, StateRequest request) {
+    schedule([this, i, request] {
+      const std::string state = (request.join ? "join " : "sync ") + std::to_string(i);
+      nodes_[i]->agent.provide_state(now_, request.join, bytes_of(state));
+      flush(i);
+    });
   }
   void open_stream(std::size_t i, const StreamOpen& open) {
     const auto target = find(open.to);
