@@ -216,6 +216,9 @@ class GINNEL_EXPORT Memberlist {
   /// Unless a handler calls it, it completes after the on_join and merge_remote_state that it
   /// causes.
   ///
+  /// The addresses become seeds: the member at one is redialed even after it has left. A join after
+  /// leave() first forgets the previous cluster, and calls on_leave for its members.
+  ///
   /// Errors: kUnreachable (none responded), kNameTaken, kWrongApp, kTimeout, kClosed, kUsage
   /// (invalid address).
   Future<Result<std::size_t, Error>> join(const std::vector<std::string>& addresses,

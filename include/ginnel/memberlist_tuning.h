@@ -42,7 +42,7 @@ struct Tuning {
   Time tcp_timeout = {};         ///< Timeout for stream operations.
 
   Time dead_node_reclaim_time = {};  ///< Delay until a dead member's name is reusable; 0 is never.
-  Time reconnect_interval = {};      ///< Time between reconnects to lost members; 0 disables.
+  Time reconnect_interval = {};      ///< Time between redials of failed members; 0 is never.
 };
 
 }  // namespace ginnel::gossip

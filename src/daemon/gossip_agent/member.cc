@@ -189,6 +189,8 @@ void Member::handle(const swim::AgentEvent& event) {
 }
 
 void Member::handle_swim(const swim::Event& event) {
+  has_lost_member_ |=
+      std::holds_alternative<swim::Failed>(event) || std::holds_alternative<swim::Left>(event);
   if (const auto* taken = std::get_if<swim::NameTaken>(&event)) on_name_taken(*taken);
   if (const auto* mismatch = std::get_if<swim::KeyMismatch>(&event)) log_key_mismatch(*mismatch);
   if (const auto* rejected = std::get_if<swim::MergeRejected>(&event)) {
@@ -209,7 +211,8 @@ void Member::log_key_mismatch(const swim::KeyMismatch& mismatch) {
 }
 
 void Member::on_name_taken(const swim::NameTaken& taken) {
-  if (engine_.seeds().has_ever_joined()) return;
+  // Only the first join is fatal, not the redial of a lost member.
+  if (engine_.seeds().has_ever_joined() || has_lost_member_) return;
   events_->add({.event = "conflict",
                 .member = member_document(taken.holder, agent(), read_clocks()),
                 .other = engine_.advertise().text()});

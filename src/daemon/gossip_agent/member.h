@@ -97,6 +97,7 @@ class Member final : public ClusterHost {
   std::unique_ptr<local_api::Server> control_;
   std::unique_ptr<local_api::Server> http_;
   Result<int, Error> outcome_ = 0;
+  bool has_lost_member_ = false;
   io::Alarm drops_alarm_;
   std::map<swim::Drop, DropLogState> drop_logs_;
 };

@@ -300,6 +300,23 @@ TEST(Agent, ForceLeaveMarksFailedMemberLeft) {
   EXPECT_EQ(a.events_of<Left>(1).size(), 1u);
 }
 
+// The process ends between its leave intent and memberlist's leave message.
+TEST(Agent, MemberThatFailedAfterLeaveIntentIsNotRedialed) {
+  AgentCluster a;
+  start_serf_cluster(a);
+  a[2].leave(a.now());
+  a.flush(2);
+  a.run(900ms);
+  a.kill(2);
+  a.run(2min);
+  AgentConfig config = make_config(AppProtocol::kSerf);
+  config.swim.name = "n2";
+  config.swim.advertise = AgentCluster::endpoint_of(2);
+  const std::size_t successor = a.add(config);
+  a.run(10min);
+  EXPECT_EQ(a[successor].members().size(), 1u);
+}
+
 TEST(Agent, SurvivesTruncatedUserMessages) {
   for (const AppProtocol app : {AppProtocol::kSerf, AppProtocol::kGinnel}) {
     AgentCluster a;

@@ -32,6 +32,7 @@ class BroadcastQueue {
                    std::vector<ByteVector>& out);
   // Drops messages sent at least `transmit_limit` times.
   void prune(std::uint32_t transmit_limit);
+  void clear() { prune(0); }
 
   bool contains(std::string_view name) const { return by_name_.contains(name); }
   bool empty() const { return messages_.empty(); }

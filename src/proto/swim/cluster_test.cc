@@ -204,6 +204,41 @@ TEST(Cluster, ReconnectDoesNotReviveLeftMember) {
   EXPECT_EQ(c.state(1, 2), State::kLeft);
 }
 
+TEST(Cluster, MemberThatLeftIsNotRedialedInItsNextCluster) {
+  for (const bool restarts : {true, false}) {
+    Cluster c;
+    c.start(3);
+    const std::size_t other = c.add();
+    c[2].leave(c.now(), 5s);
+    c.flush(2);
+    c.run(5s);
+    if (restarts) c.restart(2, Config::lan());
+    c.join(2, other);
+    c.run(30min);
+    EXPECT_TRUE(c.all_see_alive(2)) << restarts;
+    EXPECT_EQ(c.state(other, 0), std::nullopt) << restarts;
+  }
+}
+
+TEST(Cluster, RedialNeedsMergeApprovalOnBothSides) {
+  Cluster c;
+  Config vetoing = Config::lan();
+  vetoing.approve_merge = true;
+  c.start(2, vetoing);
+  for (const std::size_t i : {0u, 1u}) {
+    c[i].resolve_merge(c.now(), c.events_of<MergeApprovalRequest>(i).at(0).id, true);
+    c.flush(i);
+  }
+  c.run(5s);
+  c.kill(1);
+  c.run(2min);
+  c.clear_events();
+  c.restart(1, vetoing);
+  c.run(5min);
+  EXPECT_TRUE(c.all_see_alive(1));
+  for (const std::size_t i : {0u, 1u}) EXPECT_FALSE(c.events_of<MergeApprovalRequest>(i).empty());
+}
+
 // grafana/mimir#6187: two clusters became one when an address changed hands.
 TEST(Cluster, ReusedAddressDoesNotMergeClusters) {
   Cluster c;

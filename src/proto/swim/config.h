@@ -47,7 +47,7 @@ struct Config {
   // Compare incarnations as serial numbers. Otherwise an accusation with the maximum incarnation
   // can never be refuted. Incompatible with memberlist, which compares them as plain integers.
   bool incarnations_wrap = false;
-  Nanoseconds reconnect_interval = 15s;     // for dead or left members; 0 disables
+  Nanoseconds reconnect_interval = 15s;     // for failed members and seeds; 0 disables
   Nanoseconds reconnect_backoff_max = 60s;  // per member; doubles from reconnect_interval
   Nanoseconds tombstone_timeout = 24h;      // until dead or left members are reaped
   bool is_ephemeral = false;                // see Agent::forget()

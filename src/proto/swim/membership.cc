@@ -282,6 +282,21 @@ void Membership::reap(Member& member) {
   table_.erase(member);
 }
 
+void Membership::forget_others(Instant now) {
+  std::vector<Member*> others;
+  for (const auto& [name, member] : table_.all()) {
+    if (!is_self(*member)) others.push_back(member.get());
+  }
+  for (Member* member : others) {
+    if (!member->is_dead_or_left()) {
+      mark_dead_or_left(now, *member, State::kLeft);
+      events_.push_back(Left{member->info()});
+    }
+    reap(*member);
+  }
+  broadcasts_.clear();
+}
+
 void Membership::drop(std::string_view name) {
   Member* member = table_.find(name);
   if (member == nullptr || is_self(*member)) return;

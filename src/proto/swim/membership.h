@@ -64,6 +64,8 @@ class Membership {
 
   // Removes a dead or left member locally. Returns false if there is none.
   bool reap(std::string_view name);
+  // Reaps all other members, of which the live ones first count as left, and their broadcasts.
+  void forget_others(Instant now);
   // Removes another member in any state, without an event.
   void drop(std::string_view name);
 

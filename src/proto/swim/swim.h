@@ -12,6 +12,7 @@
 // thread-safe.
 #pragma once
 #include <functional>
+#include <set>
 #include <variant>
 
 #include "base/address.h"
@@ -39,6 +40,7 @@ class Swim {
   static constexpr std::size_t kPendingPingsMax = 1024;
   static constexpr std::size_t kPendingAlivesMax = 16'384;  // a join may need one for each member
   static constexpr std::size_t kPendingMergesMax = 256;     // with kStreamsBufferedMax in total
+  static constexpr std::size_t kSeedsMax = 256;  // further ones count as ordinary members
   // Rate limit for outgoing key mismatch notices.
   static constexpr std::size_t kNoticesPerSecond = 16;
   static constexpr Nanoseconds kKeyMismatchInterval = 10s;
@@ -67,8 +69,11 @@ class Swim {
   void set_idle_interval(Instant now, Nanoseconds interval);
 
   void start(Instant now);
-  // Runs a push/pull with `to`, and emits JoinDone or JoinFailed. Also rejoins after leave().
+  // Runs a push/pull with `to`, and emits JoinDone or JoinFailed. `to` becomes a seed, whose member
+  // is redialed even if it has left. After leave(), first forgets all members and seeds.
   void join(Instant now, const Endpoint& to);
+  // Joins through `at` if a member of that name responds there. Emits nothing otherwise.
+  void redial(Instant now, std::string_view name, const Endpoint& at);
   // Broadcasts our leave, and emits LeaveDone once it has propagated or after `timeout`. We keep
   // responding to requests.
   void leave(Instant now, Nanoseconds timeout);
@@ -91,6 +96,10 @@ class Swim {
   // memberlist's LocalState, called only when a push/pull is sent. State larger than
   // kStreamBytesMax is discarded.
   void set_user_state(std::function<ByteVector()> state) { user_state_ = std::move(state); }
+  // Tells whether a layer above knows that a failed member meant to leave.
+  void set_leave_intents(std::function<bool(std::string_view name)> is_leaving) {
+    is_leaving_ = std::move(is_leaving);
+  }
   // In a Star, members exchange their user state when the results of `summary` differ.
   void set_user_digest(std::function<std::uint64_t()> summary) {
     user_digest_ = std::move(summary);
@@ -229,7 +238,7 @@ class Swim {
   struct StreamPing {
     SequenceNumber seq;
   };
-  struct ReconnectPing {};  // to a dead or left member
+  struct ReconnectPing {};  // see redial()
   // Pings the member that holds our name, as learned while joining through `via`.
   struct NameConflictCheck {
     MemberInfo holder;
@@ -306,6 +315,7 @@ class Swim {
   void start_push_pull(Instant now);
   void arm_push_pull(Instant now);
   void expedite_push_pull(Instant now);
+  bool should_redial(const Member& member) const;
   void reconnect(Instant now);
   void push_pull_with(Instant now, const Endpoint& to, PushPull purpose);
   void request_state(Stream& stream, bool join);
@@ -368,6 +378,8 @@ class Swim {
   bool user_broadcasts_first_ = false;  // alternates while both queues are non-empty
   Timers<Timer> timers_;
   std::uint64_t joins_at_last_sync_ = 0;
+  std::set<Endpoint> seeds_;
+  std::function<bool(std::string_view)> is_leaving_;
 
   std::uint32_t seq_ = 0;
   std::size_t probe_index_ = 0;  // into the probe order

@@ -1,5 +1,5 @@
-// Full state sync over a stream: on join, periodically with a random member, and with dead or left
-// members to heal partitions.
+// Full state sync over a stream: on join, periodically with a random member, and with failed
+// members and seeds to heal partitions.
 #include "proto/swim/limits.h"
 #include "proto/swim/scaling.h"
 #include "proto/swim/swim.h"
@@ -19,9 +19,13 @@ constexpr Nanoseconds kExpeditedDelayMax = 10s;
 
 void Swim::join(Instant now, const Endpoint& to) {
   if (members_.has_left()) {
+    // The next cluster may be another one, which must not learn of the previous one.
     timers_.stop(Timer::kLeave);
+    seeds_.clear();
+    members_.forget_others(now);
     members_.announce_self(now);
   }
+  if (seeds_.size() < kSeedsMax) seeds_.insert(to);
   push_pull_with(now, to, {.join = true});
   arm_gossip(now);
 }
@@ -58,10 +62,16 @@ const Member* Swim::pick_live_member() {
   return picked.empty() ? nullptr : picked[0];
 }
 
-// Heals partitions by redialing dead members, as serf does. Left members are included, since a
-// restarted seed does not join on its own. Dialing with probability unreachable / alive yields
-// about one attempt per such member and interval across the cluster. Ping by name first: the
-// address may now belong to another cluster, which a push/pull would merge with ours.
+// A member that left may have joined another cluster under the same name and address. A seed is the
+// exception, because it does not join on its own when it returns.
+bool Swim::should_redial(const Member& member) const {
+  if (!member.is_dead_or_left() || members_.is_self(member) || !is_reachable(member)) return false;
+  const bool has_left = member.state == State::kLeft || (is_leaving_ && is_leaving_(member.name));
+  return !has_left || seeds_.contains(member.endpoint);
+}
+
+// Heals partitions, as serf does. Dialing with probability unreachable / alive yields about one
+// attempt per member and interval across the cluster.
 void Swim::reconnect(Instant now) {
   const Nanoseconds interval = config_.reconnect_interval * slowdown();
   timers_.set(Timer::kReconnect, now + rng_.between(interval * 3 / 4, interval * 5 / 4));
@@ -69,7 +79,7 @@ void Swim::reconnect(Instant now) {
   std::vector<Member*> due;
   std::size_t unreachable = 0;
   for (const auto& [name, member] : members_.table().all()) {
-    if (!member->is_dead_or_left() || members_.is_self(*member) || !is_reachable(*member)) continue;
+    if (!should_redial(*member)) continue;
     ++unreachable;
     if (member->next_reconnect <= now) due.push_back(member.get());
   }
@@ -84,9 +94,15 @@ void Swim::reconnect(Instant now) {
   const int doublings = std::min<int>(++target.reconnect_attempts, 20);
   target.next_reconnect =
       now + std::min(interval * (1 << doublings), config_.reconnect_backoff_max);
-  const Ping ping = make_ping(next_seq(), target.name);
-  (void)open_stream(now, target.endpoint, encode(ping), ReconnectPing{},
-                    seal_options_for(target).encryption_version);
+  redial(now, target.name, target.endpoint);
+}
+
+// Pings by name first: the address may now belong to another cluster, which a join would merge with
+// ours.
+void Swim::redial(Instant now, std::string_view name, const Endpoint& at) {
+  const Member* known = members_.table().find(name);
+  (void)open_stream(now, at, encode(make_ping(next_seq(), name)), ReconnectPing{},
+                    known ? seal_options_for(*known).encryption_version : std::uint8_t{1});
 }
 
 void Swim::push_pull_with(Instant now, const Endpoint& to, PushPull purpose) {

@@ -142,7 +142,7 @@ void Swim::handle_reply(Instant now, StreamId id, Stream& stream) {
     const bool acked = Ack::parse(body).has_value();
     const Endpoint peer = stream.peer;
     close_stream(id);
-    if (acked) push_pull_with(now, peer, {});
+    if (acked && !members_.has_left()) push_pull_with(now, peer, {.join = true});
     return;
   }
   if (auto* check = std::get_if<NameConflictCheck>(&stream.purpose)) {

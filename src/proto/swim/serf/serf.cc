@@ -26,6 +26,7 @@ void Serf::start(Instant now) {
   started_ = now;
   swim_.set_ack_payload(to_payload(coordinates_.coordinate()));
   swim_.set_user_digest([this] { return events_seen_.clock().time(); });
+  swim_.set_leave_intents([this](std::string_view name) { return is_leaving(name); });
   swim_.set_user_state([this] { return user_state(); });
   announce_join(now);
 }
