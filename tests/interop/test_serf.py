@@ -265,7 +265,7 @@ def test_rejoin(lab):
     seed, serf = lab.add(Serf, "seed").start(), lab.add(Serf, "s1")
     member = lab.add(GinnelMember, "g0")
     serf.start(join=seed)
-    member.start(join=serf)
+    member.start(join=seed)
     everyone = alive([seed, serf, member])
     lab.converge(everyone, JOIN_SECONDS)
     seed.leave()
