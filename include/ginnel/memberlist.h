@@ -145,8 +145,10 @@ struct MemberlistOptions {
   /// - "ginnel": all members run Ginnel, with metadata.
   /// - "none": plain memberlist, with raw messages and no metadata.
   /// - "serf": a Serf cluster, without messages.
-  /// - "auto": detected from the first member contacted.
-  std::string app = "ginnel";
+  /// - "auto": "none" until it is detected from the first member contacted.
+  /// - Empty: "ginnel", unless the first cluster that this member joins runs another. The first
+  ///   member of a cluster that Go programs will join must therefore set "none".
+  std::string app = {};
   std::string preset = "lan";   ///< Timing preset: "lan", "wan" or "local".
   Data meta = {};               ///< At most 512 bytes.
   std::string label = {};       ///< Must match on all members.

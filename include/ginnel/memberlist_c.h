@@ -82,7 +82,7 @@ typedef struct ginnel_memberlist_options {
   const char* name;                /**< Default: the host name. */
   const char* bind;                /**< Default: "0.0.0.0:7946". */
   const char* advertise;           /**< Default: derived from `bind`. */
-  const char* app;                 /**< "ginnel" (default), "none", "serf" or "auto". */
+  const char* app;                 /**< "ginnel", "none", "serf" or "auto"; see memberlist.h. */
   const char* preset;              /**< "lan" (default), "wan" or "local". */
   const char* protocol;            /**< "udp" (default) or "tcp". */
   const char* label;               /**< Must match on all members. */

@@ -107,8 +107,9 @@ class Memberlist(SubscriptionOwner):
     """
 
     def __init__(self, name: str | None = None, bind: str = "0.0.0.0:7946", *, advertise: str | None = None,
-                 app: str = "ginnel", preset: str = "lan", protocol: str = "udp", label: str = "", meta: Data = b"",
-                 keys: Iterable[bytes] = (), allowed: Iterable[str] = (), tuning: Mapping[str, float] | None = None,
+                 app: str | None = None, preset: str = "lan", protocol: str = "udp", label: str = "",
+                 meta: Data = b"", keys: Iterable[bytes] = (), allowed: Iterable[str] = (),
+                 tuning: Mapping[str, float] | None = None,
                  receive_buffer_bytes: int = 0, verify_incoming: bool = True, verify_outgoing: bool = True,
                  compress: bool = True, require_node_names: bool = False,
                  delegate_protocol: tuple[int, int, int] = (0, 0, 0), delegate: Delegate | None = None,

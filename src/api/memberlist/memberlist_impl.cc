@@ -16,6 +16,8 @@ namespace {
 
 constexpr Nanoseconds kSeedRetryInterval = 3s;
 constexpr Nanoseconds kSeedRefreshInterval = 15s;
+constexpr const char* kAppAdvice =
+    "set the same `app` option on all members; Go's memberlist is \"none\"";
 
 // Names come from the network, so they are escaped.
 void log_event(HookRunner& hooks, const swim::Event& event) {
@@ -45,7 +47,11 @@ Error join_error(const swim::JoinFailed& failed) {
   const Errc code = failed.error == swim::JoinError::kVersionMismatch ? Errc::kWrongApp
                     : failed.error == swim::JoinError::kVetoed        ? Errc::kDenied
                                                                       : Errc::kUnreachable;
-  return {code, "join " + failed.via.text() + ": " + failed.reason, ""};
+  const char* const hint = code == Errc::kWrongApp ? kAppAdvice
+                           : failed.error == swim::JoinError::kRejected
+                               ? "check that `keys` and `label` are the same on all members"
+                               : "";
+  return {code, "join " + failed.via.text() + ": " + failed.reason, hint};
 }
 
 Result<std::unique_ptr<MemberlistImpl>, Error> MemberlistImpl::create(MemberlistOptions options) {

@@ -19,7 +19,7 @@ Result<swim::Config, Error> parse_preset(const std::string& name) {
 }
 
 Result<std::optional<swim::AppProtocol>, Error> parse_app(const std::string& name) {
-  if (name == "ginnel") return std::optional(swim::AppProtocol::kGinnel);
+  if (name.empty() || name == "ginnel") return std::optional(swim::AppProtocol::kGinnel);
   if (name == "serf") return std::optional(swim::AppProtocol::kSerf);
   if (name == "none") return std::optional(swim::AppProtocol::kNone);
   if (name == "auto") return std::optional<swim::AppProtocol>();
@@ -60,6 +60,7 @@ Result<swim::AgentConfig, Error> to_agent_config(const MemberlistOptions& option
   const auto app = parse_app(options.app);
   if (!app) return Fail(app.error());
   out.app = *app;
+  out.adopts_on_join = options.app.empty();
   swim::Config& config = out.swim = *std::move(preset);
   config.name = options.name.empty() ? io::host_name() : options.name;
   const bool valid = !config.name.empty() && config.name.size() <= swim::kNameBytesMax &&

@@ -638,5 +638,41 @@ TEST(Memberlist, LogsAnExceptionFromAHookAndRejects) {
   EXPECT_TRUE(logged);
 }
 
+TEST(Memberlist, DefaultAppYieldsToTheClusterThatItJoins) {
+  for (const std::string app : {"none", "serf", "ginnel"}) {
+    std::mutex mutex;
+    std::set<std::string> received;
+    MemberlistOptions options = make_options("a");
+    options.app = app;
+    options.delegate.on_message = [&](const Data& data) {
+      const std::lock_guard lock(mutex);
+      received.insert(text(data));
+    };
+    Memberlist a = Memberlist::create(options).value();
+    Memberlist b = Memberlist::create(make_options("b")).value();
+    ASSERT_TRUE(b.metadata().put("k", "v").get());
+    ASSERT_TRUE(b.join({a.address()}).get()) << app;
+    EXPECT_EQ(b.members().size(), 2u);
+    EXPECT_EQ(b.metadata().get("k").get().has_value(), app == "ginnel");
+    if (app == "serf") continue;
+    ASSERT_TRUE(b.broadcast(bytes("hello")));
+    EXPECT_TRUE(eventually([&] {
+      const std::lock_guard lock(mutex);
+      return received == std::set<std::string>{"hello"};  // and nothing of the previous protocol
+    }));
+  }
+}
+
+TEST(Memberlist, DefaultAppDoesNotYieldToAJoiner) {
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  MemberlistOptions options = make_options("b");
+  options.app = "serf";
+  Memberlist b = Memberlist::create(options).value();
+  const Error error = b.join({a.address()}).get().error();
+  EXPECT_EQ(error.code, Errc::kWrongApp);
+  EXPECT_NE(error.hint.find("`app`"), std::string::npos);
+  EXPECT_TRUE(a.metadata().put("k", "v").get());
+}
+
 }  // namespace
 }  // namespace ginnel::gossip

@@ -38,7 +38,9 @@ Config Agent::swim_config(AgentConfig config) {
   Config out = std::move(config.swim);
   if (app == AppProtocol::kSerf) out.vsn = kSerfVsn;
   if (app == AppProtocol::kGinnel) out.vsn = kGinnelVsn;
-  out.adopt_versions = !config.app;
+  out.adopt_versions = !config.app             ? Config::Adoption::kOnAnyContact
+                       : config.adopts_on_join ? Config::Adoption::kOnOwnJoin
+                                               : Config::Adoption::kNever;
   return out;
 }
 

@@ -38,6 +38,7 @@ inline constexpr std::byte kUserEnvelope{0x75};  // 'u'
 struct AgentConfig {
   Config swim;                     // meta, vsn and adopt_versions are derived from the fields below
   std::optional<AppProtocol> app;  // if unset, inferred from `tags`, then from the first peer
+  bool adopts_on_join = false;     // `app` yields to that of the first cluster that we join
   serf::Tags tags;
   std::optional<ByteVector> meta;  // raw; mutually exclusive with tags
 };

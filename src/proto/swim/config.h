@@ -18,8 +18,13 @@ struct Config {
   Endpoint advertise;  // its port is the default for members without one
   ByteVector meta;     // at most kMetaBytesMax bytes
   Vsn vsn;
-  // Adopt the delegate protocol versions of the first member contacted.
-  bool adopt_versions = false;
+  // When to replace our delegate protocol versions with those of a cluster, before the first merge.
+  enum class Adoption : std::uint8_t {
+    kNever,
+    kOnOwnJoin,     // if no member of the cluster that we join has ours
+    kOnAnyContact,  // those of the first member contacted
+  };
+  Adoption adopt_versions = Adoption::kNever;
   FrameOptions frame;
 
   // memberlist's settings, with the LAN defaults.

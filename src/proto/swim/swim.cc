@@ -19,7 +19,7 @@ Swim::Swim(Config config, Rng rng)
       rng_(rng.fork("swim")),
       framer_(config_.frame),
       members_(config_, rng.fork("members"), events_),
-      adopting_(config_.adopt_versions) {
+      adopting_(config_.adopt_versions != Config::Adoption::kNever) {
   GINNEL_ASSERT(!config_.name.empty());
   GINNEL_ASSERT(config_.name.size() <= kNameBytesMax);
   GINNEL_ASSERT(config_.meta.size() <= kMetaBytesMax);

@@ -326,6 +326,7 @@ class Swim {
                            const MergeOrigin& origin);
   enum class Initiator { kLocal, kRemote };
   void maybe_adopt_versions(Instant now, const PushPullReader& remote, Initiator initiator);
+  bool has_our_versions(PushPullReader remote) const;
   void adopt_versions(Instant now, const Vsn& vsn);
   std::optional<MemberInfo> find_name_conflict(Instant now, const PushPullReader& remote) const;
   void finish_join(const Endpoint& via);

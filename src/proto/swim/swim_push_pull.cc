@@ -249,9 +249,13 @@ void Swim::resolve_merge(Instant now, ApprovalId id, bool accept) {
 // response.
 void Swim::maybe_adopt_versions(Instant now, const PushPullReader& remote, Initiator initiator) {
   constexpr Nanoseconds kAdoptDelay = 1s;
+  if (!adopting_) return;
+  if (config_.adopt_versions == Config::Adoption::kOnOwnJoin &&
+      (initiator == Initiator::kRemote || has_our_versions(remote)))
+    return;
   PushPullReader reader = remote;
   while (const auto node = reader.next()) {
-    if (!adopting_ || node->state != State::kAlive || node->vsn == kNoVsn) continue;
+    if (node->state != State::kAlive || node->vsn == kNoVsn) continue;
     if (node->name == config_.name) continue;
     if (initiator == Initiator::kLocal || config_.vsn.d_max == 0 || node->vsn.d_max != 0) {
       return adopt_versions(now, node->vsn);
@@ -262,6 +266,14 @@ void Swim::maybe_adopt_versions(Instant now, const PushPullReader& remote, Initi
   }
 }
 
+bool Swim::has_our_versions(PushPullReader remote) const {
+  while (const auto node = remote.next()) {
+    const bool is_other = node->state == State::kAlive && node->name != config_.name;
+    if (is_other && node->vsn.d_max == config_.vsn.d_max) return true;
+  }
+  return false;
+}
+
 void Swim::adopt_versions(Instant now, const Vsn& theirs) {
   adopting_ = false;
   Vsn vsn = config_.vsn;
@@ -269,7 +281,11 @@ void Swim::adopt_versions(Instant now, const Vsn& theirs) {
   vsn.d_max = theirs.d_max;
   vsn.d_cur = theirs.d_cur;
   if (vsn == config_.vsn) return;
+  const bool changes_protocol = vsn.d_max != config_.vsn.d_max;
   config_.vsn = vsn;
+  // The new protocol would misread the messages of the old one.
+  if (changes_protocol) user_broadcasts_.clear();
+  probe_piggyback_ = nullptr;
   members_.announce_self(now);
   arm_gossip(now);
   events_.push_back(VersionsAdopted{vsn});

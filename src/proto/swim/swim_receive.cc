@@ -157,7 +157,8 @@ void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
   if (!verify_tags(now, from, alive)) return count_drop(Drop::kNotAdmitted);
   // A restarted member may receive gossip before it joins. Adopt now, since refuting with our
   // default versions would make memberlist reject every push/pull that contains our entry.
-  if (adopting_ && alive.vsn != kNoVsn) adopt_versions(now, alive.vsn);
+  const bool adopts = adopting_ && config_.adopt_versions == Config::Adoption::kOnAnyContact;
+  if (adopts && alive.vsn != kNoVsn) adopt_versions(now, alive.vsn);
   if (!config_.approve_alive || alive.node == config_.name) return apply_alive(now, alive);
   const Member* known = members_.table().find(alive.node);
   const bool stale = known != nullptr && !known->retired && known->state != State::kLeft &&
