@@ -228,9 +228,10 @@ class GINNEL_EXPORT Memberlist {
   /// Broadcasts a leave message and waits for it to propagate. The member keeps responding until
   /// shutdown().
   Future<Result<void, Error>> leave(const LeaveOptions& options = {});
-  /// Stops immediately. Without a prior leave(), other members detect this as a failure. Later
-  /// calls fail with kClosed. Queued notifications are discarded, except for messages whose
-  /// send_reliable() has succeeded. Outside a handler, waits until those are handled.
+  /// Stops immediately, and closes the ports. Without a prior leave(), other members detect this as
+  /// a failure. Later calls fail with kClosed. Queued notifications are discarded, except for
+  /// messages whose send_reliable() has succeeded. Outside a handler, waits until those are
+  /// handled.
   void shutdown();
 
   /// Returns the alive and suspect members, including this one, sorted by name.

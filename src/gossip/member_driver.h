@@ -46,7 +46,7 @@ class MemberDriver {
   void close_metadata() { metadata_file_.reset(); }
   /// Starts the transport and the protocol.
   Result<void, Error> start();
-  /// Stops a transport that runs independently of the loop.
+  /// Closes the transport. The loop must not run again.
   virtual void stop() {}
   /// Sends pending messages and dispatches events. Call it after using agent() outside a handler.
   void pump();

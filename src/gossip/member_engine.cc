@@ -69,6 +69,13 @@ Result<Endpoint, Error> MemberEngine::open_transport(Endpoint advertised) {
   return advertised;
 }
 
+void MemberEngine::stop() {
+  if (tcp_) loop().unwatch(tcp_->fd());
+  tcp_.reset();
+  datagrams_.reset();
+  streams_.reset();
+}
+
 void MemberEngine::open_streams() {
   streams_ = std::make_unique<StreamTable>(
       loop(), StreamTable::Handlers{[this](swim::StreamId id, ConstBytes bytes) {

@@ -14,6 +14,9 @@ class MemberEngine final : public MemberDriver {
   MemberEngine(const Endpoint& bind, TransportKind transport, std::size_t receive_buffer_bytes = 0)
       : bind_(bind), transport_(transport), receive_buffer_bytes_(receive_buffer_bytes) {}
 
+  void stop() override;
+
+  // Between open() and stop().
   Endpoint local() const { return tcp_->local(); }
   const DatagramTransport& datagrams() const { return *datagrams_; }
   std::size_t stream_count() const { return streams_->size(); }

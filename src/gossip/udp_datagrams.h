@@ -13,6 +13,7 @@ namespace ginnel::gossip {
 class UdpDatagrams final : public DatagramTransport {
  public:
   UdpDatagrams(io::EventLoop& loop, std::unique_ptr<io::UdpSocket> socket, Handlers handlers);
+  ~UdpDatagrams() override { loop_.unwatch(socket_->fd()); }
   // Errors: kInternal.
   Result<void, Error> watch();
 

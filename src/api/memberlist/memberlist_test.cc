@@ -674,5 +674,25 @@ TEST(Memberlist, DefaultAppDoesNotYieldToAJoiner) {
   EXPECT_TRUE(a.metadata().put("k", "v").get());
 }
 
+TEST(Memberlist, ShutdownReleasesThePorts) {
+  for (const char* protocol : {"udp", "tcp"}) {
+    MemberlistOptions options = make_options("a");
+    options.protocol = protocol;
+    Memberlist first = Memberlist::create(options).value();
+    options.bind = first.address();
+    first.shutdown();
+    Memberlist second = Memberlist::create(options).value();
+
+    std::promise<bool> is_free;
+    auto result = is_free.get_future();
+    second.ping("a").then([&](const auto&) {
+      second.shutdown();
+      is_free.set_value(Memberlist::create(options).has_value());
+    });
+    EXPECT_TRUE(result.get());
+    second.shutdown();  // waits for the handler
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::gossip
