@@ -98,6 +98,9 @@ class GINNEL_EXPORT Transport {
 
 /// Application hooks for events, admission control and custom state. All are optional.
 ///
+/// As in memberlist, on_join, on_update and on_leave also report the local member. Its on_join may
+/// run before Memberlist::create() has returned.
+///
 /// A join waits for accept_alive, accept_merge and local_state, which run as soon as the current
 /// handler returns. With any of them, a handler must therefore not wait for join(), but use then().
 struct Delegate {

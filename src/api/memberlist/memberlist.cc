@@ -143,13 +143,16 @@ Future<Result<std::size_t, Error>> Memberlist::join(const std::vector<std::strin
 }
 
 Future<Result<void, Error>> Memberlist::leave(const LeaveOptions& options) {
+  const bool is_from_handler = impl_ && impl_->executor()->in_handler();
   return start_on_agent<void>(
       *impl_, "leave", [&](swim::Agent&, Instant now, const auto& done, const auto& token) {
         if (impl_->leave(now)) return done({});
-        const auto on_event = [done](const swim::AgentEvent& event) {
-          if (std::holds_alternative<swim::LeaveCompleted>(event)) done({});
+        const auto finish = impl_->after_hooks(is_from_handler, [done] { done({}); });
+        const auto on_event = [finish](const swim::AgentEvent& event) {
+          if (std::holds_alternative<swim::LeaveCompleted>(event)) finish();
         };
-        impl_->await(options.timeout, token, on_event, [done] {
+        impl_->await(options.timeout, token, on_event, [done, impl = impl_.get()] {
+          if (impl->has_left()) return done({});  // only the hooks are late
           done(Fail(Error{Errc::kTimeout, "leave: timed out before the leave had propagated", ""}));
         });
       });

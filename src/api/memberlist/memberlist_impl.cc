@@ -86,6 +86,7 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
   driver_->enable_seeds({.retry = kSeedRetryInterval, .refresh = kSeedRefreshInterval}, {});
   if (auto done = driver_->start(); !done) return done;
   driver_->loop().close_on_fork(lock_ ? std::vector{lock_->fd()} : std::vector<int>());
+  report_local_member();
   is_started_ = true;
   executor_->start();
   return {};
@@ -124,6 +125,7 @@ Result<void, Error> MemberlistImpl::open_directory(const std::string& path) {
 bool MemberlistImpl::with_agent(const Work& work) {
   return executor_->call([&] {
     work(driver_->agent(), io::now());
+    report_local_member();
     driver_->pump();
   });
 }
@@ -182,7 +184,10 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
     log_event(*hooks_, *inner);
     hooks_->handle(*inner);
   }
-  if (std::holds_alternative<swim::LeaveCompleted>(event)) has_left_ = true;
+  if (std::holds_alternative<swim::LeaveCompleted>(event)) {
+    has_left_ = true;
+    report_local_member();
+  }
   for (const auto& weak : waiters_) {
     if (const auto waiter = weak.lock()) (*waiter)(event);
   }
@@ -193,6 +198,19 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
                           query->deadline, query->response_bytes_max});
   }
   if (watchers_.handle(event)) notify_watchers();
+}
+
+// Swim has no events about the local member, but memberlist's users expect them.
+void MemberlistImpl::report_local_member() {
+  const swim::Agent& agent = driver_->agent();
+  const swim::MemberInfo self = *agent.member(agent.swim().config().name);
+  const bool is_alive = self.state == swim::State::kAlive;
+  const auto before =
+      std::exchange(reported_meta_, is_alive ? std::optional(self.meta) : std::nullopt);
+  if (before == reported_meta_) return;
+  if (!is_alive) return hooks_->handle(swim::Left{self});
+  if (!before) return hooks_->handle(swim::Joined{self});
+  hooks_->handle(swim::Updated{self});
 }
 
 // ---- calls ----

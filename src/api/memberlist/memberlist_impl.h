@@ -53,6 +53,7 @@ class MemberlistImpl final : public api::LocalMetadata {
   SeedJoiner& seeds() { return driver_->seeds(); }
   // Starts to leave. Returns true if that has already propagated.
   bool leave(Instant now);
+  bool has_left() const { return has_left_; }
 
  private:
   MemberlistImpl() = default;
@@ -60,6 +61,7 @@ class MemberlistImpl final : public api::LocalMetadata {
   Result<void, Error> open_directory(const std::string& path);
   void release_resources();
   void handle(const swim::AgentEvent& event);
+  void report_local_member();
   Result<void, Error> with_store(const AgentWork& work) override;
   void save(api::ResultCallback<void> done) override;
   void notify_watchers() { watchers_.deliver(driver_->agent().shared().store()); }
@@ -77,6 +79,7 @@ class MemberlistImpl final : public api::LocalMetadata {
   MetadataWatchers watchers_;
   swim::QueryCollector queries_;
   bool has_left_ = false;
+  std::optional<ByteVector> reported_meta_;  // of the local member, while it is alive
 };
 
 Error join_error(const swim::JoinFailed& failed);

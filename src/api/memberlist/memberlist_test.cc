@@ -209,10 +209,13 @@ TEST(Memberlist, InvokesMembershipCallbacks) {
   ASSERT_TRUE(eventually([&] { return a.members().size() == 1; }));
   EXPECT_TRUE(eventually([&] {
     const std::lock_guard lock(mutex);
-    return events.size() >= 3;
+    return events.size() >= 4;
   }));
+  ASSERT_TRUE(a.update_node(bytes("m")));
+  ASSERT_TRUE(a.leave().get());
   const std::lock_guard lock(mutex);
-  EXPECT_EQ(events, (std::vector<std::string>{"join b", "update b", "leave b"}));
+  EXPECT_EQ(events, (std::vector<std::string>{"join a", "join b", "update b", "leave b", "update a",
+                                              "leave a"}));
 }
 
 // Covers the equivalents of memberlist's LocalState, MergeRemoteState, AckPayload,
