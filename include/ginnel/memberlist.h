@@ -217,7 +217,8 @@ class GINNEL_EXPORT Memberlist {
   ~Memberlist();
 
   /// Performs a push/pull with each address ("ADDR[:PORT]" or "HOST[:PORT]") and returns how many
-  /// responded. Tries once; use set() to keep retrying. Resolves host names before it returns.
+  /// responded. Tries once; use set() to keep retrying. Resolves host names before it returns,
+  /// and tries all of their addresses.
   /// Unless a handler calls it, it completes after the on_join and merge_remote_state that it
   /// causes.
   ///

@@ -122,7 +122,9 @@ Future<Result<std::size_t, Error>> Memberlist::join(const std::vector<std::strin
       break;
     }
     const auto found = io::resolve(at->host, at->port.value_or(swim::kDefaultPort));
-    if (!found.empty()) progress->pending.insert(found.front());
+    progress->pending.insert(found.begin(), found.end());
+    if (found.empty())
+      progress->reason = {Errc::kUnreachable, "join " + address + ": cannot resolve host name", ""};
   }
   const bool is_from_handler = impl_ && impl_->executor()->in_handler();
   return start_on_agent<std::size_t>(
