@@ -168,7 +168,9 @@ struct MemberlistOptions {
   std::string protocol = "udp";
   std::shared_ptr<Transport> transport = {};  ///< Optional custom transport.
   Tuning tuning = {};                         ///< Overrides individual preset values.
-  LogHandler log = {};  ///< Logs joins, failures and conflicts, like pekonode's IsPrint.
+  /// Logs joins, failures and conflicts, like pekonode's IsPrint. Without it, only warnings about
+  /// blocked UDP, a wrong key, label or app, and slow or throwing handlers go to standard error.
+  LogHandler log = {};
   /// The UDP receive queue (SO_RCVBUF), like pekonode's Buffer. 0 selects 2 MiB. Without
   /// CAP_NET_ADMIN, the kernel caps it at net.core.rmem_max.
   std::size_t receive_buffer_bytes = 0;

@@ -93,6 +93,11 @@ void HookRunner::warn_of_overflow() {
   });
 }
 
+void HookRunner::warn(std::string text) {
+  const std::size_t bytes = text.size();
+  post(lines_, bytes, [this, text = std::move(text)] { executor_.warn(text); });
+}
+
 void HookRunner::log(LogLevel level, std::string text) {
   if (!log_) return;
   const std::size_t bytes = text.size();

@@ -22,6 +22,8 @@ class HookRunner {
 
   void handle(const swim::Event& event);
   void log(LogLevel level, std::string text);
+  // Like log(), but goes to standard error if there is no log handler.
+  void warn(std::string text);
   // Runs `task` once the hooks of all events so far have run, except for those of messages.
   void after_hooks(Task task);
   // Skips all hooks from now on, except for messages whose sender has a confirmation. Any thread.

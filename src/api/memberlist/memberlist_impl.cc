@@ -7,6 +7,7 @@
 #include "base/printable.h"
 #include "gossip/drop_error.h"
 #include "gossip/member_engine.h"
+#include "gossip/warning_text.h"
 #include "io/clock.h"
 #include "io/path.h"
 #include "io/system_error.h"
@@ -182,6 +183,7 @@ void MemberlistImpl::handle(const swim::AgentEvent& event) {
   constexpr std::size_t kQueryWeight = 256;  // the queue then holds as many as the agent keeps open
   if (const auto* inner = std::get_if<swim::Event>(&event)) {
     log_event(*hooks_, *inner);
+    if (auto text = warning_text(*inner, driver_->agent().swim())) hooks_->warn(*std::move(text));
     hooks_->handle(*inner);
   }
   if (std::holds_alternative<swim::LeaveCompleted>(event)) {

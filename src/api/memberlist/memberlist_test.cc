@@ -697,5 +697,29 @@ TEST(Memberlist, ShutdownReleasesThePorts) {
   }
 }
 
+TEST(Memberlist, WarnsOfAJoinerWithOtherSettings) {
+  using O = MemberlistOptions;
+  const std::map<std::string, std::function<void(O&)>> mistakes = {
+      {"no matching key", [](O& o) { o.keys = {key(2)}; }},
+      {"not encrypted", [](O& o) { o.keys = {}; }},
+      {"wrong label", [](O& o) { o.label = "other"; }},
+      {"the same `app`", [](O& o) { o.app = "none"; }}};
+  for (const auto& mistake : mistakes) {
+    std::atomic<bool> warned = false;
+    MemberlistOptions options = make_options("a");
+    options.keys = {key(1)};
+    options.log = [&](LogLevel level, std::string_view line) {
+      if (level == LogLevel::kWarning && line.find(mistake.first) != line.npos) warned = true;
+    };
+    Memberlist a = Memberlist::create(options).value();
+    options.name = "b";
+    options.log = [](LogLevel, std::string_view) {};
+    mistake.second(options);
+    Memberlist b = Memberlist::create(options).value();
+    EXPECT_NE(b.join({a.address()}).get().error().hint, "") << mistake.first;
+    EXPECT_TRUE(eventually([&] { return warned.load(); })) << mistake.first;
+  }
+}
+
 }  // namespace
 }  // namespace ginnel::gossip

@@ -10,10 +10,10 @@
 #include "daemon/gossip_agent/gossip_api.h"
 #include "daemon/log/log.h"
 #include "gossip/advertise_address.h"
+#include "gossip/warning_text.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "io/system_error.h"
-#include "proto/swim/key_mismatch.h"
 
 namespace ginnel::gossip {
 namespace {
@@ -192,22 +192,7 @@ void Member::handle_swim(const swim::Event& event) {
   has_lost_member_ |=
       std::holds_alternative<swim::Failed>(event) || std::holds_alternative<swim::Left>(event);
   if (const auto* taken = std::get_if<swim::NameTaken>(&event)) on_name_taken(*taken);
-  if (const auto* mismatch = std::get_if<swim::KeyMismatch>(&event)) log_key_mismatch(*mismatch);
-  if (const auto* rejected = std::get_if<swim::MergeRejected>(&event)) {
-    spdlog::warn("rejected incompatible join from {}: {} [E_WRONG_APP]", rejected->from.text(),
-                 rejected->reason);
-  }
-}
-
-// Logs our keys and label, and whatever the peer reports about its own. Nothing more is known,
-// because memberlist messages do not identify their key.
-void Member::log_key_mismatch(const swim::KeyMismatch& mismatch) {
-  const std::string theirs = mismatch.remote_info.empty() ? "nothing" : mismatch.remote_info;
-  spdlog::warn(
-      "{} {}: {}; {}; the peer reports (unauthenticated): {}",
-      mismatch.outbound ? "cannot decode the response from" : "cannot decode the request from",
-      mismatch.peer.text(), swim::name_of(mismatch.reason),
-      swim::describe_keys_and_label(agent().swim().framer()), theirs);
+  if (const auto text = warning_text(event, agent().swim())) spdlog::warn("{}", *text);
 }
 
 void Member::on_name_taken(const swim::NameTaken& taken) {

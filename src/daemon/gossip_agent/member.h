@@ -81,7 +81,6 @@ class Member final : public ClusterHost {
   void handle_swim(const swim::Event& event);
   void on_joined(const Endpoint& via);
   void on_name_taken(const swim::NameTaken& taken);
-  void log_key_mismatch(const swim::KeyMismatch& mismatch);
   void save_keys();
   void on_left();
   void stop(Result<int, Error> outcome);

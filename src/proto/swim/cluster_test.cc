@@ -562,5 +562,16 @@ TEST(Cluster, RefutationDoesNotWaitForApproval) {
   EXPECT_TRUE(c.events_of<Failed>(0).empty());
 }
 
+TEST(Cluster, ReportsProbesThatSucceedOnlyOverTcp) {
+  Cluster c;
+  c.start(3);
+  c.run(1min);
+  EXPECT_TRUE(c.events_of<DatagramsLost>(0).empty());
+  c.set_filter([](std::size_t, std::size_t, bool stream) { return stream; });
+  c.run(90s);
+  EXPECT_TRUE(c.all_see_alive(3));
+  EXPECT_EQ(c.events_of<DatagramsLost>(0).size(), 2u);
+}
+
 }  // namespace
 }  // namespace ginnel::swim

@@ -110,6 +110,10 @@ struct KeyMismatch {
   bool outbound = false;
   std::string remote_info;
 };
+// A probe succeeded only over a stream. Emitted at most once per kDatagramsLostInterval.
+struct DatagramsLost {
+  MemberInfo member;
+};
 struct LeaveDone {};  // our leave has propagated or timed out
 
 // --- Operation results.
@@ -144,6 +148,7 @@ struct VersionsAdopted {
 struct MergeRejected {
   Endpoint from;
   std::string reason;
+  JoinError error = JoinError::kVetoed;
 };
 
 // --- Approval requests, if enabled in Config. The operation waits until the application resolves
@@ -180,10 +185,10 @@ struct StreamClose {
 
 using EventVariant =
     std::variant<Joined, Updated, Suspected, SuspicionCleared, Failed, Left, Reaped, Refuted,
-                 Conflict, UserMessage, KeyMismatch, RemoteState, AckPayload, LeaveDone, JoinDone,
-                 JoinFailed, NameTaken, VersionsAdopted, SendDone, PingDone, MergeRejected,
-                 AliveApprovalRequest, MergeApprovalRequest, StateRequest, StreamOpen, StreamWrite,
-                 StreamClose>;
+                 Conflict, UserMessage, KeyMismatch, DatagramsLost, RemoteState, AckPayload,
+                 LeaveDone, JoinDone, JoinFailed, NameTaken, VersionsAdopted, SendDone, PingDone,
+                 MergeRejected, AliveApprovalRequest, MergeApprovalRequest, StateRequest,
+                 StreamOpen, StreamWrite, StreamClose>;
 // A distinct type, so that the variant's large special member functions are compiled only in
 // events.cc.
 struct Event : EventVariant {

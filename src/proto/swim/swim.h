@@ -44,6 +44,7 @@ class Swim {
   // Rate limit for outgoing key mismatch notices.
   static constexpr std::size_t kNoticesPerSecond = 16;
   static constexpr Nanoseconds kKeyMismatchInterval = 10s;
+  static constexpr Nanoseconds kDatagramsLostInterval = 60s;
   // Like memberlist's limit on concurrent push/pulls, but counts all inbound streams.
   static constexpr std::size_t kStreamsInboundMax = 384;
 
@@ -387,6 +388,7 @@ class Swim {
   Instant probe_tick_;
   bool tick_missed_ = false;  // a tick fired during a probe
   std::optional<ProbeRound> probe_;
+  Instant next_datagrams_lost_;
   std::function<ByteVector()> probe_piggyback_;
   std::map<std::uint32_t, PendingPing> pending_pings_;  // by our sequence number
   DeadlineQueue<std::uint32_t> ping_deadlines_;

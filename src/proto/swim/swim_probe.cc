@@ -87,7 +87,14 @@ void Swim::send_indirect_probes(Instant now) {
 
 void Swim::fail_probe(Instant now) {
   if (!probe_) return;
-  if (probe_->tcp_acked) return end_probe(now, true);
+  if (probe_->tcp_acked) {
+    const Member* target = members_.table().find(probe_->target);
+    if (target != nullptr && now >= next_datagrams_lost_) {
+      next_datagrams_lost_ = now + kDatagramsLostInterval;
+      events_.push_back(DatagramsLost{target->info()});
+    }
+    return end_probe(now, true);
+  }
   // As in memberlist, missing nacks worsen our own health score, since they suggest a local
   // problem.
   const ProbeRound round = *probe_;

@@ -330,7 +330,7 @@ void Swim::reject_merge(const MergeOrigin& origin, JoinError error, std::string 
   if (origin.is_local_join)
     events_.push_back(JoinFailed{origin.peer, error, std::move(reason)});
   else
-    events_.push_back(MergeRejected{origin.peer, std::move(reason)});
+    events_.push_back(MergeRejected{origin.peer, std::move(reason), error});
 }
 
 void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {

@@ -201,6 +201,8 @@ ByteVector Swim::make_error_response(Instant now, const Stream& stream, Drop rea
   if (!silent) {
     framer_.seal_stream(encode(ErrorReply{text}), Framer::Side::kListener, 1, rng_, out);
   }
+  if (reason == Drop::kUnexpectedCipher || reason == Drop::kNotEncrypted)
+    emit_key_mismatch(now, {stream.peer, reason, false, ""});
   if (reason != Drop::kWrongKey && reason != Drop::kWrongLabel) return out;
   auto remote_label = peek_label(stream.reader.unread());
   const bool label = reason == Drop::kWrongLabel && remote_label.has_value();
