@@ -104,8 +104,9 @@ class GINNEL_EXPORT Transport {
 /// A join waits for accept_alive, accept_merge and local_state, which run as soon as the current
 /// handler returns. With any of them, a handler must therefore not wait for join(), but use then().
 struct Delegate {
-  std::function<void(const MemberSnapshot&)> on_join = {};    ///< Also called on rejoin.
-  std::function<void(const MemberSnapshot&)> on_leave = {};   ///< Failed or left; see `state`.
+  std::function<void(const MemberSnapshot&)> on_join = {};  ///< Also called on rejoin.
+  std::function<void(const MemberSnapshot&)> on_leave =
+      {};  ///< Failed or left, or one and then the other.
   std::function<void(const MemberSnapshot&)> on_update = {};  ///< Metadata or address changed.
   /// Called when the member named `by` suspects a member of having failed.
   std::function<void(const MemberSnapshot&, const std::string& by)> on_suspect = {};

@@ -361,6 +361,18 @@ def test_restart_at_new_address(start_member, workdir):
     assert restarted.process.poll() is None
 
 
+def test_force_leave(start_member):
+    a = start_member("a")
+    b = start_member("b", "--join", a.address)
+    a.wait_event("join")
+    for name, code in (("b", "E_CONFLICT"), ("nobody", "E_UNKNOWN_PEER")):
+        assert code in a.cli("force-leave", name)[2]
+    b.process.kill()
+    a.wait_event("fail")
+    a.ok("force-leave", "b")
+    assert a.members()["b"]["state"] == "left"
+
+
 def test_usage(ginnel, workdir):
     for args in (["--tag", "k"], ["--tag", "k=v", "--meta", "x"], ["--meta", "x" * 513],
                  ["--app", "consul"], ["--preset", "fast"], ["--bind", "nowhere"],

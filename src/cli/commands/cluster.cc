@@ -59,6 +59,11 @@ Outcome run_event(Context& context, const Arguments& arguments) {
   return call_quietly(context, arguments, post_request("/v1/event", body));
 }
 
+Outcome run_force_leave(Context& context, const Arguments& arguments) {
+  const doc::ForceLeaveRequest body{arguments.positional[0]};
+  return call_quietly(context, arguments, post_request("/v1/force-leave", body));
+}
+
 std::string query_text(const doc::QueryProgress& line) {
   const auto count = [](std::optional<std::size_t> number, const std::string& noun) {
     return std::to_string(number.value_or(0)) + " " + noun + (number == 1u ? "" : "s");
@@ -144,6 +149,13 @@ std::vector<Command> cluster_commands() {
                               .repeatable = true}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_query},
+      {.name = "force-leave",
+       .synopsis = "NAME",
+       .summary = "Mark a failed member of a standalone cluster as left",
+       .examples = {"ginnel force-leave web-3", "ginnel force-leave web-3 --dir m2"},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
+       .run = run_force_leave,
+       .notes = "Members then stop redialing it. In a Ginnel network, use `ginnel revoke`."},
   };
 }
 

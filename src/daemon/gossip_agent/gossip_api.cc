@@ -47,6 +47,7 @@ void GossipApi::handle_request(const local_api::Request& request, const Responde
       {"POST", "/v1/events", serve<&GossipApi::events>},
       {"POST", "/v1/msg", serve<&GossipApi::message>},
       {"POST", "/v1/leave", serve<&GossipApi::leave>},
+      {"POST", "/v1/force-leave", serve<&GossipApi::force_leave>},
       {"POST", "/v1/down", serve<&GossipApi::leave>},
   };
   static_assert(local_api::are_disjoint(kRoutes));
@@ -79,6 +80,18 @@ void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request
 void GossipApi::leave(const Responder& responder) {
   pending_leaves_.push_back(responder);
   member_.leave();
+}
+
+void GossipApi::force_leave(const doc::ForceLeaveRequest& request, const Responder& responder) {
+  const std::string operation = "force-leave " + request.name;
+  const auto member = member_.agent().member(request.name);
+  if (!member) return responder.fail(drop_error(swim::Drop::kUnknownMember, operation));
+  if (member->state == swim::State::kAlive || member->state == swim::State::kSuspect) {
+    return responder.fail({Errc::kConflict, operation + ": the member has not failed",
+                           "stop it, and wait until `ginnel members` shows it as failed"});
+  }
+  member_.agent().force_leave(io::now(), request.name);
+  responder.ok(kOk);
 }
 
 // Fails the request and returns false in a serf cluster, which cannot carry raw messages. A Ginnel

@@ -59,6 +59,7 @@ class GossipApi {
   void events(const doc::LinesRequest& request, const Responder& responder);
   void follow_events(const Responder& responder);
   void leave(const Responder& responder);
+  void force_leave(const doc::ForceLeaveRequest& request, const Responder& responder);
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);
   void message(const doc::MessageRequest& request, const Responder& responder);

@@ -60,6 +60,11 @@ struct QueryProgress {
                 (responses, omit_null))
 };
 
+struct ForceLeaveRequest {
+  std::string name;
+  GINNEL_FIELDS(name)
+};
+
 struct KeyringRequest {
   std::string key;  // base64
   GINNEL_FIELDS(key)

@@ -116,6 +116,22 @@ void Agent::leave(Instant now) {
   process_events(now);
 }
 
+void Agent::force_leave(Instant now, const std::string& name) {
+  const auto known = member(name);
+  if (!known || known->state != State::kDead) return;
+  if (uses_serf(app_))
+    serf_.force_leave(now, name);
+  else
+    swim_.mark_left(now, name);
+  process_events(now);
+}
+
+void Agent::redial(Instant now, std::string_view name, const Endpoint& at) {
+  await_sync(now);
+  swim_.redial(now, name, at);
+  process_events(now);
+}
+
 Result<void, Drop> Agent::set_tags(Instant now, serf::Tags tags) {
   const bool is_ginnel = app_ == AppProtocol::kGinnel;
   if (is_ginnel) {

@@ -78,6 +78,11 @@ class Agent {
   // join().
   void leave(Instant now);
 
+  // Tells all members that a failed one has left, so that they stop redialing it.
+  void force_leave(Instant now, const std::string& name);
+  // See Swim::redial().
+  void redial(Instant now, std::string_view name, const Endpoint& at);
+
   // Drops a member that the Topology no longer admits, and its own metadata if it was ephemeral.
   void forget(Instant now, std::string_view name);
   // These forward to Swim.

@@ -300,6 +300,30 @@ TEST(Agent, ForceLeaveMarksFailedMemberLeft) {
   EXPECT_EQ(a.events_of<Left>(1).size(), 1u);
 }
 
+TEST(Agent, ForceLeaveEndsRedialingOnAllMembers) {
+  for (const AppProtocol app : {AppProtocol::kNone, AppProtocol::kSerf, AppProtocol::kGinnel}) {
+    AgentCluster a;
+    for (std::size_t i = 0; i < 3; ++i) a.add(make_config(app));
+    for (std::size_t i = 1; i < 3; ++i) a.join(i, 0);
+    a.run(3s);
+    a.kill(2);
+    a.run(5min);
+    for (const char* name : {"n1", "n2", "unknown"}) a[0].force_leave(a.now(), name);
+    a.flush(0);
+    a.run(2s);
+    for (std::size_t i = 0; i < 2; ++i) {
+      ASSERT_EQ(a.events_of<Left>(i).size(), 1u);
+      EXPECT_EQ(a.state(i, 2), State::kLeft);
+    }
+    AgentConfig config = make_config(app);
+    config.swim.name = "n2";
+    config.swim.advertise = AgentCluster::endpoint_of(2);
+    const std::size_t successor = a.add(config);
+    a.run(10min);
+    EXPECT_EQ(a[successor].members().size(), 1u);
+  }
+}
+
 // The process ends between its leave intent and memberlist's leave message.
 TEST(Agent, MemberThatFailedAfterLeaveIntentIsNotRedialed) {
   AgentCluster a;

@@ -205,7 +205,10 @@ void Membership::mark_dead_or_left(Instant now, Member& member, State state) {
 void Membership::apply(Instant now, const Dead& dead) {
   Member* member = table_.find(dead.node);
   if (member == nullptr) return count_drop(Drop::kUnknownMember);
-  if (is_newer(member->incarnation, dead.incarnation) || member->is_dead_or_left()) return;
+  if (is_newer(member->incarnation, dead.incarnation) || member->state == State::kLeft) return;
+  // Deviation: memberlist ignores the leave of a failed member, but we would keep redialing it.
+  // With an Authenticator, nobody may leave on behalf of another.
+  if (member->state == State::kDead && (!dead.is_leave() || config_.authenticator)) return;
   if (member == self_ && !leaving_) return refute(dead.incarnation, dead.from);
   if (!star_ || dead.is_leave()) broadcast(dead);
   member->incarnation = dead.incarnation;

@@ -203,13 +203,12 @@ void Serf::await_leave_intent(Instant now, const std::string& name) {
   missing_intents_.set(name, now + kIntentGrace + rng_.between(0ns, jitter));
 }
 
-// Equivalent to `serf force-leave`.
 void Serf::force_leave(Instant now, const std::string& name) {
   const auto member = swim_.member(name);
-  if (!member || member->state != State::kLeft || intents_.is_leaving(name)) return;
+  const bool is_gone = member && (member->state == State::kDead || member->state == State::kLeft);
+  if (!is_gone || intents_.is_leaving(name)) return;
   const LeaveIntent intent{intents_.clock().tick(), name};
-  intents_.apply(intent);
-  state_changed_ = true;
+  apply_leave(now, intent);
   broadcast(now, encode(intent));
 }
 

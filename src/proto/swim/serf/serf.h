@@ -123,6 +123,8 @@ class Serf {
 
   // Broadcasts a leave intent. Call Swim::leave() after it has propagated.
   void announce_leave(Instant now);
+  // Broadcasts a leave intent for a member that has failed or left, like `serf force-leave`.
+  void force_leave(Instant now, const std::string& name);
   // The next join broadcasts a new join intent.
   void cancel_leave() { leaving_ = false; }
   // Broadcasts a join intent, which overrides older leave intents. Call after each join.
@@ -170,7 +172,6 @@ class Serf {
   bool apply_leave(Instant now, const LeaveIntent& intent);
   void merge_status(Instant now, const JoinIntent& intent);
   void await_leave_intent(Instant now, const std::string& name);
-  void force_leave(Instant now, const std::string& name);
   bool apply_event(Instant now, const Endpoint& from, const UserEvent& event);
   ByteVector sign_event(Instant now, const UserEvent& event) const;
   std::optional<SignedEvent> verify_event(Instant now, const Endpoint& from,
