@@ -373,6 +373,38 @@ def test_force_leave(start_member):
     assert a.members()["b"]["state"] == "left"
 
 
+def start_saved_cluster(start_member):
+    """Returns a seed and two members, each of which has saved the other two."""
+    seed = start_member("seed")
+    members = [seed] + [start_member(name, "--join", seed.address) for name in "ab"]
+    for file in (Path(member.dir, "gossip.members") for member in members):
+        wait_for(f"{file} is complete", lambda: file.exists() and file.read_text().count("member ") == 2)
+    return members
+
+
+@pytest.mark.parametrize("signum", [signal.SIGKILL, signal.SIGTERM])
+def test_full_restart_without_the_seed(start_member, signum):
+    seed, *members = start_saved_cluster(start_member)
+    for member in (seed, *members):
+        member.process.send_signal(signum)
+        member.process.wait(30)
+    for member in [start_member(old.name, "--join", seed.address, port=old.port) for old in members]:
+        member.wait_event("join")
+        assert member.members().keys() == {"a", "b"}
+
+
+@pytest.mark.parametrize("how", ["leave", "other seed"])
+def test_saved_members_are_not_carried_into_another_cluster(start_member, how):
+    seed, a, _ = start_saved_cluster(start_member)
+    a.ok("leave" if how == "leave" else "down")
+    a.expect_exit(0)
+    file = Path(a.dir, "gossip.members")
+    assert ("member " in file.read_text()) == (how != "leave")
+    a = start_member("a", "--join", f"127.0.0.1:{free_port()}", port=a.port)
+    wait_for("the first save", lambda: file.read_text().startswith("seed ") and seed.address not in file.read_text())
+    assert a.members().keys() == {"a"}
+
+
 def test_usage(ginnel, workdir):
     for args in (["--tag", "k"], ["--tag", "k=v", "--meta", "x"], ["--meta", "x" * 513],
                  ["--app", "consul"], ["--preset", "fast"], ["--bind", "nowhere"],

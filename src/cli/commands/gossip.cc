@@ -119,7 +119,7 @@ Result<void, Error> read_addresses(const Arguments& arguments, gossip::Options& 
 Outcome run_gossip(Context& context, const Arguments& arguments) {
   gossip::Options options;
   options.socket = state_paths(context, arguments).socket;
-  options.saves_metadata = !chosen_directory(context, arguments).empty();
+  options.saves_state = !chosen_directory(context, arguments).empty();
   options.key_file = arguments.get("--key-file");
   options.json = arguments.json;
   options.compress = !arguments.has("--no-compression");

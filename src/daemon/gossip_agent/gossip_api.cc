@@ -46,9 +46,9 @@ void GossipApi::handle_request(const local_api::Request& request, const Responde
       {"POST", "/v1/key/rm", serve<&GossipApi::key<KeyOp::kRemove>>},
       {"POST", "/v1/events", serve<&GossipApi::events>},
       {"POST", "/v1/msg", serve<&GossipApi::message>},
-      {"POST", "/v1/leave", serve<&GossipApi::leave>},
+      {"POST", "/v1/leave", serve<&GossipApi::leave<false>>},
       {"POST", "/v1/force-leave", serve<&GossipApi::force_leave>},
-      {"POST", "/v1/down", serve<&GossipApi::leave>},
+      {"POST", "/v1/down", serve<&GossipApi::leave<true>>},
   };
   static_assert(local_api::are_disjoint(kRoutes));
   dispatch(kRoutes, request, responder, "ginnel help gossip");
@@ -77,9 +77,10 @@ void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request
                               [&](const auto& call) { route->handler(*this, call); });
 }
 
+template <bool kIntendsReturn>
 void GossipApi::leave(const Responder& responder) {
   pending_leaves_.push_back(responder);
-  member_.leave();
+  member_.leave(kIntendsReturn);
 }
 
 void GossipApi::force_leave(const doc::ForceLeaveRequest& request, const Responder& responder) {

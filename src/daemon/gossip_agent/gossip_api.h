@@ -58,6 +58,7 @@ class GossipApi {
   void kind(const Responder& responder);
   void events(const doc::LinesRequest& request, const Responder& responder);
   void follow_events(const Responder& responder);
+  template <bool kIntendsReturn>
   void leave(const Responder& responder);
   void force_leave(const doc::ForceLeaveRequest& request, const Responder& responder);
   void metadata(const Responder& responder);

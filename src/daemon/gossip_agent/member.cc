@@ -74,9 +74,10 @@ Result<void, Error> Member::open() {
   auto opened = engine_.open(agent_config(options_), std::move(initial_keys),
                              [this](const swim::AgentEvent& event) { handle(event); });
   if (!opened) return opened;
-  if (options_.saves_metadata) {
+  if (options_.saves_state) {
     const auto log = [](const std::string& text) { spdlog::error("{} [E_FILE]", text); };
     if (auto done = engine_.open_metadata(options_.socket.parent_path(), log); !done) return done;
+    known_members_.emplace(options_.socket.parent_path(), engine_, options_.join);
   }
   open_joiner();
   events_ = std::make_unique<EventLog>(STDOUT_FILENO, options_.json);
@@ -119,9 +120,9 @@ Result<void, Error> Member::open_servers() {
 
 Result<void, Error> Member::watch_signals() {
   return engine_.loop().watch(signals_->fd(), {.read = true}, [this](io::Ready) {
-    while (signals_->next()) {
+    while (const auto signal = signals_->next()) {
       if (agent().is_leaving()) return stop(kInterrupted);
-      leave();
+      leave(/*intends_return=*/*signal == SIGTERM);  // as in serf
     }
   });
 }
@@ -192,6 +193,7 @@ void Member::handle_swim(const swim::Event& event) {
   has_lost_member_ |=
       std::holds_alternative<swim::Failed>(event) || std::holds_alternative<swim::Left>(event);
   if (const auto* taken = std::get_if<swim::NameTaken>(&event)) on_name_taken(*taken);
+  if (known_members_) known_members_->handle(event);
   if (const auto text = warning_text(event, agent().swim())) spdlog::warn("{}", *text);
 }
 
@@ -215,7 +217,8 @@ void Member::save_keys() {
                 code_name(saved.error().code));
 }
 
-void Member::leave() {
+void Member::leave(bool intends_return) {
+  if (known_members_) known_members_->close(intends_return);
   agent().leave(io::now());
   engine_.pump();
 }

@@ -8,6 +8,7 @@
 #include "config/config.h"
 #include "daemon/cluster/cluster_api.h"
 #include "daemon/gossip_agent/key_file.h"
+#include "daemon/gossip_agent/known_members.h"
 #include "gossip/member_engine.h"
 #include "io/file.h"
 #include "io/linux/signals.h"
@@ -19,7 +20,7 @@ enum class Preset : std::uint8_t { kLan, kWan, kLocal };
 
 struct Options {
   std::filesystem::path socket;  // control socket; its directory is created
-  bool saves_metadata = false;   // in that directory
+  bool saves_state = false;      // the metadata store and the members, in that directory
   Endpoint bind;
   std::optional<Endpoint> advertise;
   std::vector<std::string> join;
@@ -63,7 +64,8 @@ class Member final : public ClusterHost {
   }
   Result<void, Error> change_tags(const swim::serf::Tags& set,
                                   const std::vector<std::string>& del) override;
-  void leave();
+  // With `intends_return`, the saved members are kept for the next start.
+  void leave(bool intends_return);
   bool has_keys() const { return keys_.has_value(); }
 
  private:
@@ -91,6 +93,7 @@ class Member final : public ClusterHost {
   std::optional<io::Signals> signals_;
   std::optional<KeyFile> keys_;
   MemberEngine engine_;
+  std::optional<KnownMembers> known_members_;
   std::unique_ptr<EventLog> events_;
   std::unique_ptr<GossipApi> api_;
   std::unique_ptr<local_api::Server> control_;
