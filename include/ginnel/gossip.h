@@ -55,6 +55,11 @@ class GINNEL_EXPORT Gossip {
   /// canceled one counts until its timeout, since gossip still spreads it), kClosed.
   Future<Result<QueryResult, Error>> query(std::string_view name, std::span<const std::byte> data,
                                            const QueryOptions& options = {});
+  /// Overload for text.
+  Future<Result<QueryResult, Error>> query(std::string_view name, const TextValue auto& text,
+                                           const QueryOptions& options = {}) {
+    return query(name, std::as_bytes(std::span(std::string_view(text))), options);
+  }
   /// Subscribes to gossip queries (see query.h) with this name, or with a prefix followed by `*`.
   Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
 

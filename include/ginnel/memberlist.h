@@ -44,6 +44,16 @@ namespace ginnel::gossip {
 /// An owned byte buffer.
 using Data = std::vector<std::byte>;
 
+/// Copies text into a buffer, as for MemberlistOptions::meta.
+inline Data to_data(std::string_view text) {
+  const auto bytes = std::as_bytes(std::span(text));
+  return {bytes.begin(), bytes.end()};
+}
+/// Copies bytes into a string, as for a message or MemberSnapshot::meta.
+inline std::string to_text(std::span<const std::byte> data) {
+  return {reinterpret_cast<const char*>(data.data()), data.size()};
+}
+
 /// A member's state according to the failure detector.
 enum class MemberState { kAlive, kSuspect, kFailed, kLeft };
 
@@ -257,22 +267,41 @@ class GINNEL_EXPORT Memberlist {
   ///
   /// Errors: kTooLarge (over 512 bytes), kClosed.
   Result<void, Error> update_node(std::span<const std::byte> meta);
+  /// Overload for text.
+  Result<void, Error> update_node(const TextValue auto& text) { return update_node(to_data(text)); }
   /// Sends a single datagram.
   ///
   /// Errors: kUnknownPeer, kTooLarge, kUsage (empty message), kWrongApp (Serf), kClosed.
   Result<void, Error> send_best_effort(std::string_view name, std::span<const std::byte> message);
+  /// Overload for text.
+  Result<void, Error> send_best_effort(std::string_view name, const TextValue auto& text) {
+    return send_best_effort(name, to_data(text));
+  }
   /// Sends over a stream and waits until the member has received the whole message.
   ///
   /// Errors: those of send_best_effort(), kUnreachable, kTimeout.
   Future<Result<void, Error>> send_reliable(std::string_view name,
                                             std::span<const std::byte> message,
                                             const ReliableOptions& options = {});
+  /// Overload for text.
+  Future<Result<void, Error>> send_reliable(std::string_view name, const TextValue auto& text,
+                                            const ReliableOptions& options = {}) {
+    return send_reliable(name, to_data(text), options);
+  }
   /// Like send_best_effort(), but addressed by "ADDR[:PORT]".
   Result<void, Error> send_to(const std::string& address, std::span<const std::byte> message);
+  /// Overload for text.
+  Result<void, Error> send_to(const std::string& address, const TextValue auto& text) {
+    return send_to(address, to_data(text));
+  }
   /// Queues a broadcast, like memberlist's QueueBroadcast. It is sent to many members, which do not
   /// forward it.
   Result<void, Error> broadcast(std::span<const std::byte> message,
                                 const BroadcastOptions& options = {});
+  /// Overload for text.
+  Result<void, Error> broadcast(const TextValue auto& text, const BroadcastOptions& options = {}) {
+    return broadcast(to_data(text), options);
+  }
   /// Pings a member and returns the RTT.
   ///
   /// Errors: kUnknownPeer, kUnreachable, kClosed.
@@ -283,6 +312,11 @@ class GINNEL_EXPORT Memberlist {
   /// name, timeout or pattern).
   Future<Result<QueryResult, Error>> query(std::string_view name, std::span<const std::byte> data,
                                            const QueryOptions& options = {});
+  /// Overload for text.
+  Future<Result<QueryResult, Error>> query(std::string_view name, const TextValue auto& text,
+                                           const QueryOptions& options = {}) {
+    return query(name, to_data(text), options);
+  }
   /// Subscribes to queries with this name, or with a prefix followed by `*`. Request::from() is
   /// nil, and the sender's name is not authenticated.
   Subscription on_query(std::string_view name, std::function<void(const Request&)> handler);
@@ -307,6 +341,8 @@ class GINNEL_EXPORT Memberlist {
   ///
   /// Errors: those of Metadata::publish().
   Future<Result<void, Error>> publish(std::span<const std::byte> data);
+  /// Overload for text.
+  Future<Result<void, Error>> publish(const TextValue auto& text) { return publish(to_data(text)); }
   /// Returns the cluster-wide value, or nullopt if none was published.
   std::optional<Data> read() const;
   /// Stops acknowledging probes and refuting suspicions, so that other members soon mark this one

@@ -20,9 +20,16 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
+#include <type_traits>
 #include <vector>
 
 namespace ginnel {
+
+/// A string of any kind. Unlike a `std::string_view` parameter, it leaves an argument of `{}` to
+/// the overload for bytes.
+template <class T>
+concept TextValue = std::is_convertible_v<const T&, std::string_view>;
 
 /// Selects the members that get a query, and when it ends.
 struct QueryOptions {

@@ -24,11 +24,6 @@ std::string text(const std::optional<Data>& data) {
   return data ? std::string(reinterpret_cast<const char*>(data->data()), data->size()) : "(none)";
 }
 
-Data to_data(std::string_view text) {
-  const auto all = bytes(text);
-  return Data(all.begin(), all.end());
-}
-
 // Polls in real time, since the sockets are real.
 bool eventually(const std::function<bool()>& condition, std::chrono::seconds limit = 20s) {
   const auto end = std::chrono::steady_clock::now() + limit;
@@ -719,6 +714,37 @@ TEST(Memberlist, WarnsOfAJoinerWithOtherSettings) {
     EXPECT_NE(b.join({a.address()}).get().error().hint, "") << mistake.first;
     EXPECT_TRUE(eventually([&] { return warned.load(); })) << mistake.first;
   }
+}
+
+TEST(Memberlist, TakesTextForEveryValue) {
+  std::mutex mutex;
+  std::set<std::string> received;
+  MemberlistOptions options = make_options("a");
+  options.meta = to_data("role=db");
+  options.delegate.on_message = [&](const Data& data) {
+    const std::lock_guard lock(mutex);
+    received.insert(to_text(data));
+  };
+  Memberlist a = Memberlist::create(options).value();
+  Memberlist b = Memberlist::create(make_options("b")).value();
+  ASSERT_TRUE(b.join({a.address()}).get());
+  EXPECT_EQ(to_text(b.members()[0].meta), "role=db");
+  ASSERT_TRUE(b.update_node("role=web"));
+  EXPECT_EQ(to_text(b.local().meta), "role=web");
+  ASSERT_TRUE(b.update_node({}));
+  ASSERT_TRUE(b.send_reliable("a", "literal").get());
+  ASSERT_TRUE(b.send_best_effort("a", std::string("string")));
+  ASSERT_TRUE(b.send_to(a.address(), std::string_view("view")));
+  ASSERT_TRUE(b.broadcast("broadcast"));
+  EXPECT_TRUE(eventually([&] {
+    const std::lock_guard lock(mutex);
+    return received == std::set<std::string>{"literal", "string", "view", "broadcast"};
+  }));
+  ASSERT_TRUE(b.publish("published").get());
+  EXPECT_EQ(text(b.read()), "published");
+  const auto echo =
+      b.on_query("echo", [](const Request& query) { (void)query.reply(query.text()); });
+  EXPECT_EQ(b.query("echo", "hi", {.max_responses = 1}).value().responses.at(0).text(), "hi");
 }
 
 }  // namespace
