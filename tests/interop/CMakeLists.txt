@@ -7,6 +7,9 @@ if(GINNEL_WITH_ETCD)
   ginnel_pytest(etcd test_etcd.py TIMEOUT 420 PROPERTIES COST 5000)
 endif()
 ginnel_pytest(stun_client test_stun_client.py)
+if(TARGET ginnel_python AND NOT GINNEL_SANITIZE)  # needs the module in the system's Python
+  ginnel_pytest(memberlist_scenarios test_memberlist.py TIMEOUT 420 PROPERTIES COST 5000)
+endif()
 
 # These spend minutes waiting. A high COST starts them first, so that other tests run meanwhile.
 ginnel_pytest(wireguard_clients test_wireguard_clients.py TIMEOUT 520 PROPERTIES COST 10000)
