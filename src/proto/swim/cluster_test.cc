@@ -573,5 +573,35 @@ TEST(Cluster, ReportsProbesThatSucceedOnlyOverTcp) {
   EXPECT_EQ(c.events_of<DatagramsLost>(0).size(), 2u);
 }
 
+// memberlist#311: a death from before a restart arrives late, and its subject does not hear of it.
+TEST(Cluster, RecoversFromStaleDeathWithHigherIncarnation) {
+  Cluster c;
+  c.start(4);
+  c.set_filter([](std::size_t, std::size_t to, bool) { return to != 3; });
+  ByteVector stale = encode(Dead{Incarnation(100), "n3", "n1"});
+  c[0].handle_datagram(c.now(), kSocket, Cluster::endpoint_of(1), stale);
+  c.flush(0);
+  c.run(3s);
+  ASSERT_EQ(c.state(2, 3), State::kDead);
+  c.set_filter(nullptr);
+  c.run(1min);
+  EXPECT_TRUE(c.all_see_alive(4));
+}
+
+TEST(Cluster, JoinAsksApprovalForEveryMemberOfALargeCluster) {
+  Cluster c;
+  c.add();
+  for (std::size_t i = 0; i < 1000; ++i) {
+    const std::string name = "m" + std::to_string(i);
+    ByteVector alive = encode(Alive{Incarnation(1), name, Cluster::endpoint_of(10 + i), {}, Vsn()});
+    c[0].handle_datagram(c.now(), kSocket, Cluster::endpoint_of(10), alive);
+  }
+  Config vetoing = Config::lan();
+  vetoing.approve_alive = true;
+  c.join(c.add(vetoing), 0);
+  c.run(10ms);
+  EXPECT_GT(c.events_of<AliveApprovalRequest>(1).size(), 1000u);
+}
+
 }  // namespace
 }  // namespace ginnel::swim
