@@ -243,7 +243,7 @@ class GINNEL_EXPORT Memberlist {
   Future<Result<std::size_t, Error>> join(const std::vector<std::string>& addresses,
                                           const JoinOptions& options = {});
   /// Broadcasts a leave message and waits for it to propagate. The member keeps responding until
-  /// shutdown().
+  /// shutdown(). Forgets the seeds of set().
   Future<Result<void, Error>> leave(const LeaveOptions& options = {});
   /// Stops immediately, and closes the ports. Without a prior leave(), other members detect this as
   /// a failure. Later calls fail with kClosed. Queued notifications are discarded, except for

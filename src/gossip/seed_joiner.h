@@ -52,6 +52,7 @@ class SeedJoiner {
   // Adds a seed in HostPort syntax and tries it immediately. Duplicates are ignored. Returns false
   // if the address is invalid or the limit is reached.
   bool add(const std::string& address);
+  void clear() { addresses_.clear(); }
   void handle(const swim::Event& event);
   bool has_ever_joined() const { return ever_joined_; }
 

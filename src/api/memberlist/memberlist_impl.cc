@@ -225,6 +225,7 @@ api::Executor::Task MemberlistImpl::after_hooks(bool is_from_handler, api::Execu
 bool MemberlistImpl::leave(Instant now) {
   swim::Agent& agent = driver_->agent();
   if (!agent.is_leaving()) has_left_ = false;  // it may have joined again after it had left
+  seeds().clear();                             // they would merge this cluster with the next one
   agent.leave(now);
   return has_left_;
 }

@@ -747,5 +747,20 @@ TEST(Memberlist, TakesTextForEveryValue) {
   EXPECT_EQ(b.query("echo", "hi", {.max_responses = 1}).value().responses.at(0).text(), "hi");
 }
 
+TEST(Memberlist, LeaveForgetsTheSeeds) {
+  Memberlist a = Memberlist::create(make_options("a")).value();
+  Memberlist b = Memberlist::create(make_options("b")).value();
+  Memberlist c = Memberlist::create(make_options("c")).value();
+  Memberlist d = Memberlist::create(make_options("d")).value();
+  ASSERT_TRUE(b.set(a.address()));
+  ASSERT_TRUE(eventually([&] { return b.members().size() == 2; }));
+  ASSERT_TRUE(b.leave().get());
+  ASSERT_TRUE(b.join({c.address()}).get());
+  ASSERT_TRUE(b.set(d.address()));  // tries all seeds
+  EXPECT_TRUE(eventually([&] { return d.members().size() == 3; }));
+  EXPECT_EQ(b.members().front().name, "b");
+  EXPECT_EQ(a.members().size(), 1u);
+}
+
 }  // namespace
 }  // namespace ginnel::gossip
