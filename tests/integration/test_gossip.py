@@ -366,10 +366,10 @@ def test_force_leave(start_member):
     b = start_member("b", "--join", a.address)
     a.wait_event("join")
     for name, code in (("b", "E_CONFLICT"), ("nobody", "E_UNKNOWN_PEER")):
-        assert code in a.cli("force-leave", name)[2]
+        assert code in a.cli("members", "--force-leave", name)[2]
     b.process.kill()
     a.wait_event("fail")
-    a.ok("force-leave", "b")
+    a.ok("members", "--force-leave", "b")
     assert a.members()["b"]["state"] == "left"
 
 

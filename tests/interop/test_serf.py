@@ -167,7 +167,7 @@ def test_plain(lab):
 
     serfs[0].rpc("force-leave", "g2")
     lab.converge(dead | {"g2": "left"}, SPREAD_SECONDS)
-    ours[0].cli("force-leave", "s4")
+    ours[0].cli("members", "--force-leave", "s4")
     lab.converge(dead | {"g2": "left", "s4": "left"}, SPREAD_SECONDS)
     step("force-leave turns failed into left for both")
 

@@ -25,15 +25,19 @@ std::string render_members(const doc::Members& document) {
          (document.partial ? "incomplete: no hub has sent the other members\n" : "");
 }
 
-Outcome run_members(Context& context, const Arguments& arguments) {
-  const auto target = paged_target(arguments, "/v1/members");
-  if (!target) return Fail(target.error());
-  return show<doc::Members>(context, arguments, {"GET", *target}, render_members);
-}
-
 Outcome call_quietly(Context& context, const Arguments& arguments,
                      const local_api::HttpRequest& query) {
   return show<doc::Raw>(context, arguments, query, [](const doc::Raw&) { return std::string(); });
+}
+
+Outcome run_members(Context& context, const Arguments& arguments) {
+  if (arguments.has("--force-leave")) {
+    const doc::ForceLeaveRequest body{arguments.get("--force-leave")};
+    return call_quietly(context, arguments, post_request("/v1/force-leave", body));
+  }
+  const auto target = paged_target(arguments, "/v1/members");
+  if (!target) return Fail(target.error());
+  return show<doc::Members>(context, arguments, {"GET", *target}, render_members);
 }
 
 Outcome run_tags(Context& context, const Arguments& arguments) {
@@ -57,11 +61,6 @@ Outcome run_event(Context& context, const Arguments& arguments) {
                                    .data = data_argument(context, arguments),
                                    .coalesce = !arguments.has("--no-coalesce")};
   return call_quietly(context, arguments, post_request("/v1/event", body));
-}
-
-Outcome run_force_leave(Context& context, const Arguments& arguments) {
-  const doc::ForceLeaveRequest body{arguments.positional[0]};
-  return call_quietly(context, arguments, post_request("/v1/force-leave", body));
 }
 
 std::string query_text(const doc::QueryProgress& line) {
@@ -103,7 +102,11 @@ std::vector<Command> cluster_commands() {
       {.name = "members",
        .summary = "List gossip cluster members",
        .examples = {"ginnel members", "ginnel members --json | jq .members[].state"},
-       .groups = {page_flags()},
+       .groups = {page_flags(),
+                  {.title = "Standalone gossip",
+                   .flags = {{.name = "--force-leave",
+                              .value = "NAME",
+                              .description = "mark a failed member as left, on all members"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_members},
       {.name = "tags",
@@ -149,13 +152,6 @@ std::vector<Command> cluster_commands() {
                               .repeatable = true}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_query},
-      {.name = "force-leave",
-       .synopsis = "NAME",
-       .summary = "Mark a failed member of a standalone cluster as left",
-       .examples = {"ginnel force-leave web-3", "ginnel force-leave web-3 --dir m2"},
-       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
-       .run = run_force_leave,
-       .notes = "Members then stop redialing it. In a Ginnel network, use `ginnel revoke`."},
   };
 }
 
