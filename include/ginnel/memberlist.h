@@ -114,9 +114,8 @@ class GINNEL_EXPORT Transport {
 /// A join waits for accept_alive, accept_merge and local_state, which run as soon as the current
 /// handler returns. With any of them, a handler must therefore not wait for join(), but use then().
 struct Delegate {
-  std::function<void(const MemberSnapshot&)> on_join = {};  ///< Also called on rejoin.
-  std::function<void(const MemberSnapshot&)> on_leave =
-      {};  ///< Failed or left, or one and then the other.
+  std::function<void(const MemberSnapshot&)> on_join = {};    ///< Also called on rejoin.
+  std::function<void(const MemberSnapshot&)> on_leave = {};   ///< Failed or left, or both in turn.
   std::function<void(const MemberSnapshot&)> on_update = {};  ///< Metadata or address changed.
   /// Called when the member named `by` suspects a member of having failed.
   std::function<void(const MemberSnapshot&, const std::string& by)> on_suspect = {};
@@ -231,9 +230,8 @@ class GINNEL_EXPORT Memberlist {
 
   /// Performs a push/pull with each address ("ADDR[:PORT]" or "HOST[:PORT]") and returns how many
   /// responded. Tries once; use set() to keep retrying. Resolves host names before it returns,
-  /// and tries all of their addresses.
-  /// Unless a handler calls it, it completes after the on_join and merge_remote_state that it
-  /// causes.
+  /// and tries all of their addresses. Unless a handler calls it, it completes after the on_join
+  /// and merge_remote_state that it causes.
   ///
   /// The addresses become seeds: the member at one is redialed even after it has left. A join after
   /// leave() first forgets the previous cluster, and calls on_leave for its members.
