@@ -63,11 +63,11 @@ const Member* Swim::pick_live_member() {
 }
 
 // A member that left may have joined another cluster under the same name and address. A seed is the
-// exception, because it does not join on its own when it returns.
+// exception, because it does not join on its own when it returns. A Topology admits no outsiders.
 bool Swim::should_redial(const Member& member) const {
   if (!member.is_dead_or_left() || members_.is_self(member) || !is_reachable(member)) return false;
   const bool has_left = member.state == State::kLeft || (is_leaving_ && is_leaving_(member.name));
-  return !has_left || seeds_.contains(member.endpoint);
+  return !has_left || seeds_.contains(member.endpoint) || topology_ != nullptr;
 }
 
 // Heals partitions, as serf does. Dialing with probability unreachable / alive yields about one
@@ -335,7 +335,12 @@ void Swim::reject_merge(const MergeOrigin& origin, JoinError error, std::string 
 
 void Swim::merge(Instant now, const Endpoint& from, PushPullReader remote) {
   const bool join = remote.header().join;
-  if (remote.header().nodes > 0) adopting_ = false;
+  // A join through our own address reveals no cluster.
+  for (PushPullReader reader = remote; adopting_;) {
+    const auto node = reader.next();
+    if (!node) break;
+    adopting_ = node->name == config_.name;
+  }
   const ConstBytes user_state = remote.user_state();
   while (const auto node = remote.next()) {
     if (node->state == State::kAlive) {

@@ -94,6 +94,23 @@ TEST_F(TopologyTest, FailurePropagatesAroundRing) {
   }
 }
 
+// Two nodes that restart while no hub is reachable may join only each other.
+TEST_F(TopologyTest, MembersThatLeftAreFoundAgain) {
+  cluster_.run(60s);
+  for (const std::size_t i : {kMembers - 1, kMembers - 2}) {  // no seeds of the others
+    cluster_[i].leave(cluster_.now(), 5s);
+    cluster_.flush(i);
+    cluster_.run(10s);
+  }
+  for (const std::size_t i : {kMembers - 1, kMembers - 2}) {
+    cluster_.restart(i, Config::lan());
+    cluster_[i].set_topology(&rings_[i]);
+  }
+  cluster_.join(kMembers - 1, kMembers - 2);
+  cluster_.run(5min);
+  EXPECT_TRUE(cluster_.all_see_alive(kMembers));
+}
+
 TEST_F(TopologyTest, RejectsNameAtUnadmittedAddress) {
   cluster_.run(10s);
   rings_[0].allow_victim_only_at(Cluster::endpoint_of(50));
