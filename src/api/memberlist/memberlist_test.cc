@@ -661,6 +661,20 @@ TEST(Memberlist, DefaultAppYieldsToTheClusterThatItJoins) {
   }
 }
 
+// All members may share one seed list, or one host name.
+TEST(Memberlist, JoiningItselfDoesNotSettleTheApp) {
+  for (const char* app : {"", "auto"}) {
+    MemberlistOptions options = make_options("a");
+    options.app = "serf";
+    Memberlist a = Memberlist::create(options).value();
+    options = make_options("b");
+    options.app = app;
+    Memberlist b = Memberlist::create(options).value();
+    ASSERT_TRUE(b.join({b.address()}).get());
+    EXPECT_TRUE(b.join({a.address()}).get()) << app;
+  }
+}
+
 TEST(Memberlist, DefaultAppDoesNotYieldToAJoiner) {
   Memberlist a = Memberlist::create(make_options("a")).value();
   MemberlistOptions options = make_options("b");

@@ -158,7 +158,8 @@ void Swim::handle_alive(Instant now, const Endpoint& from, Alive alive) {
   // A restarted member may receive gossip before it joins. Adopt now, since refuting with our
   // default versions would make memberlist reject every push/pull that contains our entry.
   const bool adopts = adopting_ && config_.adopt_versions == Config::Adoption::kOnAnyContact;
-  if (adopts && alive.vsn != kNoVsn) adopt_versions(now, alive.vsn);
+  const bool is_echo = alive.node == config_.name && alive.vsn == config_.vsn;
+  if (adopts && !is_echo && alive.vsn != kNoVsn) adopt_versions(now, alive.vsn);
   if (!config_.approve_alive || alive.node == config_.name) return apply_alive(now, alive);
   const Member* known = members_.table().find(alive.node);
   const bool stale = known != nullptr && !known->retired && known->state != State::kLeft &&
