@@ -84,6 +84,7 @@ void SeedJoiner::try_all(const Resolved& resolved) {
   resolving_ = false;
   const swim::Swim& swim = host_.agent.swim();
   for (const auto& [address, endpoints] : resolved) {
+    if (!addresses_.contains(address)) continue;  // cleared during the lookup
     if (endpoints.empty()) report_failure(address, Errc::kUnreachable, "cannot resolve host name");
     for (const Endpoint& endpoint : endpoints) {
       const bool is_self = endpoint == swim.config().advertise;

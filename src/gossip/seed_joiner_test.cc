@@ -101,6 +101,16 @@ TEST_F(JoinerTest, DialsNewSeedButNotExistingMembers) {
   EXPECT_TRUE(is_quiet());
 }
 
+TEST_F(JoinerTest, IgnoresALookupThatEndsAfterClear) {
+  ASSERT_TRUE(joiner_.add("localhost:7000"));
+  // Alarms run before posted tasks, so this one falls between the lookup's start and its result.
+  loop_->set(loop_->add_alarm([this] { joiner_.clear(); }), io::now() + 1ns);
+  loop_->run_once(1s);
+  ASSERT_TRUE(joiner_.add("localhost:7001"));
+  for (int i = 0; i < 10'000 && dials_.empty(); ++i) loop_->run_once(1s);
+  EXPECT_EQ(dials_.at(0).port, 7001);
+}
+
 // A member finds its own address among the seeds if all members share one seed list.
 TEST_F(JoinerTest, SkipsOwnAddressAndIgnoresSelfJoin) {
   ASSERT_TRUE(joiner_.add("127.0.0.1"));
