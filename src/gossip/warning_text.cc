@@ -30,7 +30,8 @@ std::optional<std::string> warning_text(const swim::Event& event, const swim::Sw
     return std::nullopt;
   return "rejected incompatible join from " + rejected->from.text() + ": " +
          printable(rejected->reason) +
-         "; all members need the same `app`, and Go's memberlist is \"none\" [E_WRONG_APP]";
+         "; unless the joiner now adopts ours, set the same `app` on all members (Go's memberlist "
+         "is \"none\") [E_WRONG_APP]";
 }
 
 }  // namespace ginnel::gossip
