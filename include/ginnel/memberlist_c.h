@@ -42,8 +42,9 @@ typedef void (*ginnel_memberlist_entry_fn)(void* user, const ginnel_memberlist_e
 /** Receives binary data. */
 typedef void (*ginnel_data_fn)(void* user, const void* data, size_t size);
 
-/** Optional hooks, as in ginnel::gossip::Delegate. They run on the handler thread. Data returned
- * through `out` must stay valid until the hook is called again. */
+/** Optional hooks, as in ginnel::gossip::Delegate. They run on the handler thread, possibly before
+ * ginnel_memberlist_create() has returned. Data returned through `out` must stay valid until the
+ * hook is called again. */
 typedef struct ginnel_delegate {
   size_t size;                          /**< Size of this struct. */
   ginnel_memberlist_entry_fn on_join;   /**< A member joined or rejoined. */

@@ -52,7 +52,7 @@ class Delegate:
     """
 
     def on_join(self, member: GossipMember) -> None:
-        """Called when a member joins or rejoins."""
+        """Called when a member joins or rejoins. For the local one, `Memberlist()` may not have returned yet."""
 
     def on_leave(self, member: GossipMember) -> None:
         """Called when a member fails or leaves."""
