@@ -41,7 +41,7 @@ ginnel_test(node_test NODE
     members/gossip/cluster_test.cc members/gossip/gossip_link_test.cc members/gossip/gossip_test.cc
     members/gossip/hostile_gossip_test.cc members/gossip/local_tags_test.cc
     members/gossip/mesh_test.cc members/gossip/metadata_test.cc members/gossip/ring_test.cc
-    paths/hub_client/hub_certificate_fetcher_test.cc paths/hub_client/hub_client_test.cc
+    core/identity/hub_certificate_fetcher_test.cc paths/hub_client/hub_client_test.cc
     paths/hub_client/hub_diagnosis_test.cc paths/hub_client/learned_hubs_test.cc
     hub/enrollment_server_test.cc core/identity/epoch_test.cc
     core/identity/handshake_history_test.cc core/identity/pins_test.cc

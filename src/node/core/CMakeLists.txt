@@ -1,6 +1,7 @@
 ginnel_module(node_core NODE
   SOURCES address_pool.cc directory.cc events.cc node_state.cc persistent_state.cc route.cc
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
+    identity/hub_certificate_fetcher.cc
     identity/pins.cc identity/trust_store.cc session_state/step_aside_policy.cc
     session_state/hello_exchange.cc session_state/hub_link.cc session_state/peer_link.cc
     session_state/session_table.cc

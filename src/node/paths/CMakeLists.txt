@@ -1,7 +1,7 @@
 ginnel_module(node_paths NODE
   SOURCES address_observers.cc describe.cc hub_paths.cc mtu.cc path_manager.cc paths.cc
     endpoints/local_endpoints.cc endpoints/nat_discovery.cc endpoints/source_selector.cc
-    hub_client/hub_certificate_fetcher.cc hub_client/hub_diagnosis.cc hub_client/hub_list.cc
+    hub_client/hub_diagnosis.cc hub_client/hub_list.cc
     hub_client/hub_records.cc hub_client/hub_status.cc hub_client/lan_discovery.cc
     hub_client/learned_hubs.cc hub_client/link.cc hub_client/peer_cache.cc
     hub_client/revoked_hub_probe.cc link/link_repair_manager.cc link/relay_shaper.cc

@@ -5,7 +5,7 @@
 //   hub_records.cc  the hubs in the record set
 //   hub_status.cc   status and diagnosis
 #pragma once
-#include "node/paths/hub_client/hub_certificate_fetcher.h"
+#include "node/core/identity/hub_certificate_fetcher.h"
 #include "node/paths/hub_client/hub_diagnosis.h"
 #include "node/paths/hub_client/learned_hubs.h"
 #include "node/paths/path_manager.h"

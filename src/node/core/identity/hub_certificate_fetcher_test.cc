@@ -1,4 +1,4 @@
-#include "node/paths/hub_client/hub_certificate_fetcher.h"
+#include "node/core/identity/hub_certificate_fetcher.h"
 
 #include <gtest/gtest.h>
 
