@@ -29,16 +29,25 @@ func (a *arguments) text(s string) *C.char {
 
 // pairs returns name, value, ..., NULL, or nil for an empty map.
 func (a *arguments) pairs(values map[string]string) **C.char {
+	var flat []string
+	for name, value := range values {
+		flat = append(flat, name, value)
+	}
+	return a.list(flat)
+}
+
+// list returns the values followed by NULL, or nil if there are none.
+func (a *arguments) list(values []string) **C.char {
 	if len(values) == 0 {
 		return nil
 	}
-	count := 2*len(values) + 1
+	count := len(values) + 1
 	first := (**C.char)(C.malloc(C.size_t(count) * C.size_t(unsafe.Sizeof((*C.char)(nil)))))
 	a.memory = append(a.memory, unsafe.Pointer(first))
 	// The garbage collector must not see the uninitialized memory as pointers.
 	list := unsafe.Slice((*uintptr)(unsafe.Pointer(first)), count)[:0]
-	for name, value := range values {
-		list = append(list, uintptr(unsafe.Pointer(a.text(name))), uintptr(unsafe.Pointer(a.text(value))))
+	for _, value := range values {
+		list = append(list, uintptr(unsafe.Pointer(a.text(value))))
 	}
 	list[:count][count-1] = 0
 	return first

@@ -140,6 +140,17 @@ func TestAbortedUploadIsReset(t *testing.T) {
 	}
 }
 
+func TestJoinTriesFurtherAddresses(t *testing.T) {
+	ctx, hub, _ := pair(t)
+	options := ginnel.Options{
+		Token: must(hub.Invite(ctx, nil)), Name: "late", Dir: t.TempDir() + "/node", Via: []string{"127.0.0.1:1", "127.0.0.1:2"}}
+	hub.Close()
+	_, err := ginnel.Join(within(t, 2*time.Second), options)
+	if !strings.Contains(fmt.Sprint(err), "127.0.0.1:1, 127.0.0.1:2") {
+		t.Fatal(err)
+	}
+}
+
 func TestDialNamesTheNodeThatItReached(t *testing.T) {
 	ctx, hub, client := pair(t)
 	web := join(ctx, t, hub, "web")

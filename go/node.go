@@ -45,6 +45,7 @@ type Options struct {
 	Dir           string        // the state directory; default: $XDG_STATE_HOME/ginnel/NAME
 	Listen        string        // "ADDR:PORT"; default: the port saved in Dir
 	PublicAddress string        // the "HOST:PORT" of a new hub; default: Listen
+	Via           []string      // the "HOST:PORT" of hubs at which to enroll, besides the token's
 	Linger        time.Duration // how long Close waits for unfinished work; default: 10 s
 	// Log receives the node's log. It must neither block nor use the node.
 	Log func(level LogLevel, text string)
@@ -88,6 +89,7 @@ func start(ctx context.Context, create bool, options Options) (*Node, error) {
 		dir:            a.text(options.Dir),
 		listen:         a.text(options.Listen),
 		public_address: a.text(options.PublicAddress),
+		via:            a.list(options.Via),
 		linger_ms:      milliseconds(options.Linger),
 		// The library counts whole seconds. Rounding down lets it say why it failed.
 		timeout_ms: timeout(ctx) / 1000 * 1000,

@@ -192,10 +192,12 @@ typedef struct ginnel_options {
   size_t receive_buffer_bytes; /**< SO_RCVBUF of the UDP socket. Default: 8 MiB. */
   ginnel_log_fn log;           /**< Receives the node's log, on the handler thread. */
   void* log_user;              /**< Passed to `log`. */
+  /** NULL, or "HOST:PORT", ..., NULL: hubs at which to enroll, besides those in the token. */
+  const char* const* via;
 } ginnel_options;
 /** Initializer for ginnel_options that selects all defaults. */
 #define GINNEL_OPTIONS_INIT \
-  {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, 0, NULL, NULL}
+  {sizeof(ginnel_options), NULL, NULL, NULL, NULL, 0, 0, 0, 0, 0, NULL, NULL, 0, NULL, NULL, NULL}
 
 /** Starts a node, first enrolling with the token if the state directory has no identity. The
  * result has the `node`, which connects in the background. See ginnel_await_node. */

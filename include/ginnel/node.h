@@ -158,6 +158,9 @@ struct Options {
   /// The UDP receive queue (SO_RCVBUF). 0 selects 8 MiB. Without CAP_NET_ADMIN, the kernel caps it
   /// at net.core.rmem_max.
   std::size_t receive_buffer_bytes = 0;
+  /// The "HOST:PORT" of hubs at which Node::join() may enroll, besides those in the token and in
+  /// network.hubs. Such a hub needs a certificate of the token's network.
+  std::vector<std::string> via = {};
 };
 
 /// Options for Node::attach().
@@ -187,7 +190,7 @@ class GINNEL_EXPORT Node {
   /// kHubUnreachable, kPortBusy, kKeyUnreadable, kKeyFileMode, kPermission, kFile, kConfig*
   /// (invalid ginnel.toml), kNotJoined (no identity and no token), kAlreadyRunning (directory in
   /// use by another process), kExists (directory belongs to a different name), kWrongNetwork (or to
-  /// another network than the token), kUsage (invalid name or listen address).
+  /// another network than the token), kUsage (invalid name or address).
   static Future<Result<Node, Error>> join(const Options& options);
   /// Starts a hub, first creating a network if the state directory has no identity.
   ///

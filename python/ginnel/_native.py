@@ -19,7 +19,8 @@ class Options(c.Structure):
     _fields_ = [("size", S), ("token", c.c_char_p), ("name", c.c_char_p), ("dir", c.c_char_p),
                 ("listen", c.c_char_p), ("timeout_ms", I64), ("loop", c.c_int), ("hub", c.c_int),
                 ("control_socket", c.c_int), ("linger_ms", I64), ("network", c.c_char_p),
-                ("public_address", c.c_char_p), ("receive_buffer_bytes", S), ("log", LogFn), ("log_user", P)]
+                ("public_address", c.c_char_p), ("receive_buffer_bytes", S), ("log", LogFn), ("log_user", P),
+                ("via", c.POINTER(c.c_char_p))]
 
 
 class AttachOptions(c.Structure):

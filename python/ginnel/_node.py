@@ -77,7 +77,7 @@ class Node(NodeHandle):
     def join(cls, token: str | None = None, name: str | None = None, dir: StrPath | None = None,
              listen: str | None = None, timeout: float = 15, external: bool = False, *, hub: bool = False,
              public_address: str | None = None, control_socket: bool = False, log: LogHandler | None = None,
-             receive_buffer_bytes: int = 0, linger: float = 10) -> Future[Node]:
+             receive_buffer_bytes: int = 0, linger: float = 10, via: str | Iterable[str] = ()) -> Future[Node]:
         """Starts and returns a node, first enrolling it if the state directory has no identity.
 
         The node connects in the background; see `wait_online()`. A canceled call can be repeated with the same token,
@@ -95,10 +95,12 @@ class Node(NodeHandle):
         - `log`: a handler that takes a `logging` level and a line, such as `logging.getLogger().log`.
         - `receive_buffer_bytes`: the size of the UDP receive queue. Defaults to 8 MiB.
         - `linger`: how long `close()` waits for queued messages.
+        - `via`: the `HOST:PORT` of one or more hubs at which to enroll, besides those in the token.
         """
         return cls._start(lib.ginnel_join, name, dir, listen, external, control_socket, log, receive_buffer_bytes,
                           linger, token=c_string(token), timeout_ms=max(1, milliseconds(timeout)), hub=hub,
-                          public_address=c_string(public_address))
+                          public_address=c_string(public_address),
+                          via=to_string_array([via] if isinstance(via, str) else via))
 
     @classmethod
     @blocking

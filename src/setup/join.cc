@@ -5,6 +5,7 @@
 #include "base/problem_ids.h"
 #include "config/config_file.h"
 #include "config/edit.h"
+#include "config/values.h"
 #include "crypto/sign.h"
 #include "io/clock.h"
 #include "io/file.h"
@@ -124,6 +125,8 @@ Result<void, Error> redeem(const wire::Token& token, const JoinOptions& options,
       options.timeout, options.on_progress};
   if (config.link.tcp) request.tcp.emplace(config.network.proxy, io::environment);
   request.uplinks = config.uplinks;
+  request.via = options.via;
+  std::ranges::copy(config.network.hubs, std::back_inserter(request.via));
   request.stop = options.stop;
   auto redeemed = redeem_token(request);
   if (!redeemed) return Fail(redeemed.error());
@@ -268,6 +271,17 @@ Result<NodeSummary, Error> rejoin(NodeDirectory& existing, const wire::Token& to
 }
 
 }  // namespace
+
+Result<std::vector<config::HubAddress>, Error> parse_via(const std::vector<std::string>& addresses,
+                                                         const std::string& option) {
+  std::vector<config::HubAddress> out;
+  for (const std::string& text : addresses) {
+    const auto hub = config::parse_hub_address(text);
+    if (!hub) return Fail(Error{Errc::kUsage, option + " \"" + text + "\": must be HOST:PORT"});
+    out.push_back(*hub);
+  }
+  return out;
+}
 
 Result<NodeSummary, Error> join_node(const JoinOptions& options) {
   auto existing = read_node_directory(options.paths);

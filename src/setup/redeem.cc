@@ -6,6 +6,7 @@
 
 #include "base/drain.h"
 #include "base/hub_errors.h"
+#include "base/join_text.h"
 #include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "config/values.h"
@@ -65,22 +66,35 @@ Error rejection_error(const node::Rejection& rejection) {
 
 struct ResolvedHubs {
   std::vector<std::vector<Endpoint>> endpoints;  // per hub in the token
-  std::string text;                              // for messages
+  std::vector<node::Joiner::Via> via;
+  std::vector<std::string> names;  // for messages
+
+  std::string text() const { return join_text(names, ", "); }
 };
 
-ResolvedHubs resolve_hubs(const wire::Token& token, tcp_transport::DialPlanner& planner) {
+std::string host_and_port(const config::HubAddress& hub) {
+  return config::format_hub_address({.host = hub.host, .port = hub.port});
+}
+
+ResolvedHubs resolve_hubs(const RedeemRequest& request, tcp_transport::DialPlanner& planner) {
   ResolvedHubs out;
   const path::Nat64 nat64 = runtime::discover_nat64();
-  for (const wire::TokenHub& hub : token.hubs) {
-    auto& endpoints = out.endpoints.emplace_back();
-    for (const std::string& name : hub.endpoints) {
-      const auto found = nat64.expand(planner.resolve(name));
-      endpoints.insert(endpoints.end(), found.begin(), found.end());
-      if (!out.text.empty()) out.text += ", ";
-      out.text += name;
-      if (found.empty()) out.text += " (name not found)";
+  std::map<std::string, std::vector<Endpoint>> resolved;
+  const auto resolve = [&](const std::string& name) {
+    const auto [it, is_new] = resolved.try_emplace(name);
+    if (is_new) {
+      it->second = nat64.expand(planner.resolve(name));
+      out.names.push_back(it->second.empty() ? name + " (name not found)" : name);
     }
+    return it->second;
+  };
+  for (const wire::TokenHub& hub : request.token.hubs) {
+    auto& endpoints = out.endpoints.emplace_back();
+    for (const std::string& name : hub.endpoints)
+      std::ranges::copy(resolve(name), std::back_inserter(endpoints));
   }
+  for (const config::HubAddress& hub : request.via)
+    out.via.push_back({hub.key, resolve(host_and_port(hub))});
   return out;
 }
 
@@ -119,10 +133,12 @@ class TcpFallbackDialer {
   static constexpr Nanoseconds kDialInterval = 1500ms;
 
   void dial() {
-    for (const auto& endpoints : hubs_.endpoints) {
+    const auto dial_all = [this](const std::vector<Endpoint>& endpoints) {
       for (const Endpoint& endpoint : endpoints)
         transport_->execute({tcp_fallback::TcpCommand::Kind::kDialHub, endpoint});
-    }
+    };
+    for (const auto& endpoints : hubs_.endpoints) dial_all(endpoints);
+    for (const node::Joiner::Via& hub : hubs_.via) dial_all(hub.endpoints);
     loop_.set(alarm_, io::now() + kDialInterval);
   }
 
@@ -191,11 +207,13 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
   identity.chain = request.chain;
   identity.network = request.token.network;
   tcp_transport::DialPlanner planner = request.tcp.value_or(tcp_transport::DialPlanner());
-  const ResolvedHubs resolved = resolve_hubs(request.token, planner);
+  const ResolvedHubs resolved = resolve_hubs(request, planner);
   const Instant start = io::now();
-  node::Joiner joiner(
-      {.token = request.token.clone(), .endpoints = resolved.endpoints, .name = request.name},
-      identity, Rng(*key), start, io::wall());
+  node::Joiner joiner({.token = request.token.clone(),
+                       .endpoints = resolved.endpoints,
+                       .name = request.name,
+                       .via = resolved.via},
+                      identity, Rng(*key), start, io::wall());
   io::ReceiveBatch batch(16, 2048);
   TcpFallbackDialer dialer(**loop, joiner, resolved);
   if (request.tcp) {
@@ -210,13 +228,13 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
   const auto report_progress = [&](const std::string& text) {
     if (request.on_progress) request.on_progress(text);
   };
-  report_progress("contacting the hub at " + resolved.text);
+  report_progress("contacting the hub at " + resolved.text());
   std::optional<Instant> progress_at = start + kProgressDelay;
   const std::stop_callback wake(request.stop, [&] { (*loop)->wake(); });
   while (!joiner.outcome() && io::now() - start < timeout && !request.stop.stop_requested()) {
     const Instant now = io::now();
     if (progress_at && *progress_at <= now) {
-      report_progress(waiting_message(joiner, resolved.text, request.timeout));
+      report_progress(waiting_message(joiner, resolved.text(), request.timeout));
       progress_at.reset();
     }
     const auto deadline = joiner.next_timeout();
@@ -236,9 +254,11 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
   if (request.stop.stop_requested())
     return Fail(Error{Errc::kCancelled, "join: the call was canceled", ""});
   if (joiner.last_rejection()) return Fail(rejection_error(*joiner.last_rejection()));
-  Error unreachable{Errc::kHubUnreachable, "join: no hub responded at " + resolved.text,
+  Error unreachable{Errc::kHubUnreachable, "join: no hub responded at " + resolved.text(),
                     "check that the hub is running and reachable over UDP or TCP"};
   tcp_fallback::append_dial_failure(dialer.failure(), unreachable);
+  for (const auto& [index, reason] : joiner.refusals())
+    unreachable.text += "; refused " + host_and_port(request.via[index]) + ": " + reason;
   return Fail(std::move(unreachable));
 }
 

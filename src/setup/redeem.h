@@ -29,7 +29,8 @@ struct RedeemRequest {
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
   std::optional<tcp_transport::DialPlanner> tcp{};        // if unset, only UDP is tried
   config::Config::Uplinks uplinks{};
-  std::stop_token stop{};  // ends the wait for a hub with kCancelled
+  std::vector<config::HubAddress> via{};  // hubs to try besides those in the token
+  std::stop_token stop{};                 // ends the wait for a hub with kCancelled
 };
 
 struct RedeemResult {
@@ -39,7 +40,7 @@ struct RedeemResult {
   std::vector<wire::HubEntry> hubs;
 };
 
-// Tries the token's hubs and the host's uplinks in turn, blocking until a hub enrolls the node or
+// Tries the hubs and the host's uplinks in turn, blocking until a hub enrolls the node or
 // the timeout expires.
 // Errors: kTokenInvalid, kTokenUsed, kTokenExpired, kTokenRevoked, kNameTaken, kClock, kDenied
 // (with the hub's reason), kHubUnreachable (with the addresses tried), kCancelled.

@@ -62,9 +62,13 @@ struct JoinOptions {
   bool new_identity = false;   // replace a duplicated or revoked identity
   bool running = false;        // this node's daemon is running
   std::function<void(const std::string&)> on_progress{};  // user-facing messages
-  bool only_if_needed = false;  // contact no hub while the certificate is valid
-  std::stop_token stop{};       // see RedeemRequest
+  bool only_if_needed = false;            // contact no hub while the certificate is valid
+  std::stop_token stop{};                 // see RedeemRequest
+  std::vector<config::HubAddress> via{};  // hubs to try besides the token's and network.hubs
 };
+// Converts addresses for JoinOptions::via. Errors: kUsage, whose text starts with `option`.
+Result<std::vector<config::HubAddress>, Error> parse_via(const std::vector<std::string>& addresses,
+                                                         const std::string& option);
 // Redeems the token and writes the state directory. New keys are persisted before contacting a hub,
 // and retained if none responds, since the token may already be bound to them. Other errors roll
 // back. An enrolled node stays enrolled regardless of the token, unless it was revoked, and its

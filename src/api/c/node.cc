@@ -28,7 +28,8 @@ Options to_options(const ginnel_options& from) {
               .network = text_or_empty(from.network),
               .control_socket = from.control_socket != 0,
               .log = to_log_handler(from.log, from.log_user),
-              .receive_buffer_bytes = from.receive_buffer_bytes};
+              .receive_buffer_bytes = from.receive_buffer_bytes,
+              .via = to_strings(from.via)};
   if (from.timeout_ms > 0)
     out.timeout = std::chrono::ceil<std::chrono::seconds>(to_timeout(from.timeout_ms));
   if (from.linger_ms != 0) out.linger = to_timeout(from.linger_ms);

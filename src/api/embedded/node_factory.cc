@@ -156,6 +156,8 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
     const auto host = setup::default_node_name();
     if (!host) return Fail(Error{host.error().code, host.error().text, "set Options.name"});
   }
+  const auto via = setup::parse_via(options.via, "Options.via");
+  if (!via) return Fail(via.error());
   const setup::JoinOptions join{.paths = paths,
                                 .token = options.token,
                                 .name = effective_name(options),
@@ -164,7 +166,8 @@ Result<runtime::StartupState, Error> enroll(const Options& options, const store:
                                 .hub = options.hub,
                                 .listen = addresses.listen,
                                 .public_address = addresses.public_address,
-                                .stop = stop};
+                                .stop = stop,
+                                .via = *via};
   if (setup::is_ephemeral_token(options.token)) {
     return options.control_socket ? setup::join_ephemeral_with_socket(join, non_ginnel_environment)
                                   : setup::join_ephemeral(join, non_ginnel_environment);

@@ -287,6 +287,8 @@ Result<setup::JoinOptions, Error> join_options(Context& context, const Arguments
     return Fail(usage(command, "--public requires --hub"));
   if (!listen) return Fail(listen.error());
   if (!public_address) return Fail(public_address.error());
+  const auto via = setup::parse_via(arguments.all("--via"), "--via");
+  if (!via) return Fail(usage(command, via.error().text));
   const auto paths = state_paths(context, arguments);
   const auto on_note = [&context, &arguments](const std::string& text) {
     print_note(context, arguments, text);
@@ -301,7 +303,8 @@ Result<setup::JoinOptions, Error> join_options(Context& context, const Arguments
                             .public_address = *public_address,
                             .new_identity = arguments.has("--new-identity"),
                             .running = connect_to_own_node(paths).has_value(),
-                            .on_progress = on_note};
+                            .on_progress = on_note,
+                            .via = *via};
 }
 
 void warn_if_named_differently(Context& context, const Arguments& arguments,
@@ -454,15 +457,20 @@ std::vector<Command> setup_commands() {
                                .repeatable = true};
   const Flag no_tun = {.name = "--no-tun",
                        .description = "run without TUN; sets tun.enable = \"no\""};
-  const FlagGroup token = {.title = "Token",
-                           .flags = {{.name = "--token-file",
-                                      .value = "FILE",
-                                      .description = "file containing the token, or - for stdin",
-                                      .env_var = "GINNEL_TOKEN"},
-                                     {.name = "--timeout",
-                                      .value = "S",
-                                      .description = "give up joining after S seconds",
-                                      .default_value = "15"}}};
+  const FlagGroup token = {
+      .title = "Token",
+      .flags = {{.name = "--token-file",
+                 .value = "FILE",
+                 .description = "file containing the token, or - for stdin",
+                 .env_var = "GINNEL_TOKEN"},
+                {.name = "--via",
+                 .value = "HOST:PORT",
+                 .description = "also try this hub, which the token need not list",
+                 .repeatable = true},
+                {.name = "--timeout",
+                 .value = "S",
+                 .description = "give up joining after S seconds",
+                 .default_value = "15"}}};
   const FlagGroup hub = {
       .title = "Hub",
       .flags = {{.name = "--hub", .description = "join as a hub"}, listen, public_address}};

@@ -37,9 +37,9 @@ constexpr std::array kKeyDescriptions = {
                    "UPnP: true or false."},
     KeyDescription{"portmap.lease",
                    "Lifetime of the port mapping between renewals, from 4s to 24h."},
-    KeyDescription{
-        "network.hubs",
-        "Hubs to connect to, as a list of HOST:PORT or KEY@HOST:PORT. Written by `ginnel join`."},
+    KeyDescription{"network.hubs",
+                   "Hubs to connect to, as a list of HOST:PORT or KEY@HOST:PORT. `ginnel join` "
+                   "tries them, and adds its own."},
     KeyDescription{"network.cidr",
                    "IPv4 range of the overlay, such as 10.66.0.0/16. Only used by `ginnel init`."},
     KeyDescription{"network.secret_file",

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/join_text.h"
+#include "config/values.h"
 #include "daemon/host_network/time_servers.h"
 #include "daemon/routing/network_planner.h"
 #include "io/file.h"
@@ -33,6 +34,10 @@ std::vector<runtime::HubSource> startup_hubs(const config::Config& config,
                                              const setup::JoinOptions* join) {
   auto out = runtime::hub_sources(config, store::Enrollment());
   if (!join || !join->token) return out;
+  for (const config::HubAddress& hub : join->via) {
+    out.push_back(
+        {std::nullopt, "", {config::format_hub_address({.host = hub.host, .port = hub.port})}});
+  }
   if (const auto token = wire::parse_token(*join->token)) {
     for (const wire::TokenHub& hub : token->hubs) out.push_back({std::nullopt, "", hub.endpoints});
   }

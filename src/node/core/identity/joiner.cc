@@ -38,7 +38,8 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
       identity_(identity),
       start_(now),
       wall_at_start_(wall),
-      device_({}, identity.session.clone(), rng.fork("wg"), now, wall) {
+      device_({}, identity.session.clone(), rng.fork("wg"), now, wall),
+      fetcher_(rng.fork("certificates")) {
   const std::vector<records::RecordPtr> list = records::parse_records(options_.token.records);
   const auto* terms = list.empty() ? nullptr : list.back()->get_if<records::Invitation>();
   if (!terms && !list.empty() && list.back()->kind() == records::kind_of<records::Invitation>()) {
@@ -59,7 +60,51 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
     attempt.key = options_.token.hubs[i].session;
     attempt.endpoints = options_.endpoints[i];
   }
+  for (std::size_t i = 0; i < options_.via.size(); ++i)
+    fetcher_.start(now, i, options_.via[i].endpoints);
+  if (!options_.via.empty()) await_certificates_until_ = now + kHandshakeTimeout;
   try_next_hub(now);
+}
+
+// As with a hub in the token, the node learns only from the records whether this one is revoked.
+void Joiner::handle_certificate(Instant now, PathId path, const Endpoint& from,
+                                const HubCertificate& found) {
+  fetcher_.stop(found.hub);
+  const auto hub = TrustStore(options_.token.network).inspect(found.chain, wall(now));
+  const auto& pinned = options_.via[found.hub].key;
+  if (!hub) {
+    refusals_[found.hub] = hub.error().text;
+  } else if (!hub->id.is_hub()) {
+    refusals_[found.hub] = "not a hub";
+  } else if (pinned && *pinned != hub->session_key) {
+    refusals_[found.hub] = "the hub has a different key";
+  } else {
+    add_hub(hub->session_key, path, from);
+  }
+  end_if_all_rejected();
+}
+
+// A hub that is already known may have moved, so it gains the endpoint.
+void Joiner::add_hub(const crypto::SessionPublic& key, PathId path, const Endpoint& at) {
+  Attempt* known = nullptr;
+  for (auto& [peer, attempt] : attempts_) {
+    if (attempt.key == key) known = &attempt;
+  }
+  if (known) {
+    if (std::ranges::count(known->endpoints, at) == 0) known->endpoints.push_back(at);
+    return;
+  }
+  Attempt attempt;
+  if (const auto queued = std::ranges::find(next_hubs_, key, &Attempt::key);
+      queued != next_hubs_.end()) {
+    attempt = std::move(*queued);
+    next_hubs_.erase(queued);
+    std::erase(attempt.endpoints, at);
+  }
+  attempt.key = key;
+  attempt.path = path;
+  attempt.endpoints.insert(attempt.endpoints.begin(), at);
+  next_hubs_.push_front(std::move(attempt));
 }
 
 void Joiner::try_next_hub(Instant now) {
@@ -71,19 +116,23 @@ void Joiner::try_next_hub(Instant now) {
   config.timing = wireguard::Timing::kGinnel;
   const auto peer = device_.add_peer(now, attempt.key, std::move(config));
   if (!peer) return;  // the same hub twice, or an invalid key
-  device_.set_endpoint(now, *peer, kSocket, attempt.endpoints.front());
+  device_.set_endpoint(now, *peer, attempt.path, attempt.endpoints.front());
   device_.start_handshake(now, *peer);
   attempt.retry_at = now + kEndpointTimeout;
   attempts_.emplace(*peer, std::move(attempt));
 }
 
 void Joiner::handle_datagram(Instant now, PathId path, const Endpoint& from, Bytes bytes) {
+  if (const auto found = fetcher_.handle_response(now, from, bytes))
+    return handle_certificate(now, path, from, *found);
   const auto opened = device_.open(now, path, from, bytes);
   handle_device_events(now);
   if (opened && !opened->plaintext.empty()) handle_frames(now, opened->peer, opened->plaintext);
 }
 
 void Joiner::set_connected(Instant now, const Endpoint& at, bool is_connected) {
+  for (std::size_t i = 0; is_connected && i < options_.via.size(); ++i)
+    fetcher_.fetch_over_tcp(now, i, at);
   for (auto& [peer, attempt] : attempts_) {
     const auto match = std::ranges::find(attempt.endpoints, at);
     const auto index = static_cast<std::size_t>(match - attempt.endpoints.begin());
@@ -132,7 +181,8 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
   }
 }
 
-// The responding hub comes first. The token vouches for it, and the records for the others.
+// The responding hub comes first. The token or its certificate vouches for it, and the records for
+// the others.
 std::vector<wire::HubEntry> Joiner::hub_entries(const Attempt& responder,
                                                 const records::Authority& authority) {
   std::vector<wire::HubEntry> out{
@@ -203,10 +253,20 @@ void Joiner::fail(Attempt& attempt, Rejection rejection) {
   const bool is_less_specific = last_rejection_ && rejection.code == RejectCode::kTokenInvalid;
   if (!is_less_specific) last_rejection_ = std::move(rejection);
   next_hub_at_ = {};  // immediately
+  end_if_all_rejected();
+}
+
+void Joiner::end_if_all_rejected() {
+  const bool awaits_certificate = await_certificates_until_ && fetcher_.next_timeout();
+  if (outcome_ || !last_rejection_ || awaits_certificate) return;
   if (next_hubs_.empty() && all_rejected(attempts_)) outcome_ = Fail(*last_rejection_);
 }
 
 void Joiner::handle_timeout(Instant now) {
+  if (await_certificates_until_ && *await_certificates_until_ <= now) {
+    await_certificates_until_.reset();
+    end_if_all_rejected();
+  }
   if (next_hub_at_ <= now && !outcome_) try_next_hub(now);
   for (auto& [peer, attempt] : attempts_) {
     if (attempt.established || now < attempt.retry_at) continue;
@@ -224,6 +284,7 @@ void Joiner::handle_timeout(Instant now) {
 std::optional<Transmit> Joiner::poll_transmit(Instant now, Bytes slot) {
   if (auto transmit = device_.poll_transmit(now, slot)) return transmit;
   if (outcome_) return std::nullopt;
+  if (auto transmit = fetcher_.poll_transmit(now, slot)) return transmit;
   for (auto& [peer, attempt] : attempts_) {
     if (attempt.join.poll_due(now)) queue_join(attempt);
     if (attempt.outgoing.empty()) continue;
@@ -252,6 +313,7 @@ void Joiner::queue_join(Attempt& attempt) {
 
 std::optional<Instant> Joiner::next_timeout() const {
   std::optional<Instant> out = device_.next_timeout();
+  if (!outcome_) out = earlier(out, earlier(fetcher_.next_timeout(), await_certificates_until_));
   if (!next_hubs_.empty() && !outcome_) out = earlier(out, next_hub_at_);
   for (const auto& [peer, attempt] : attempts_) {
     out = earlier(out, attempt.join.next());

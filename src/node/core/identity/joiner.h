@@ -6,12 +6,16 @@
 //
 // Hubs are tried in token order, moving on after a rejection or a short timeout. The first JOINED
 // wins.
+//
+// The token does not know the key of a hub in Options::via. That hub first presents its
+// certificate, which must belong to the token's network, and is then the next to be tried.
 #pragma once
 #include <deque>
 #include <map>
 
 #include "base/core.h"
 #include "base/retry.h"
+#include "node/core/identity/hub_certificate_fetcher.h"
 #include "node/core/identity/local_identity.h"
 #include "node/core/identity/trust_store.h"
 #include "proto/wire/fragment.h"
@@ -31,10 +35,15 @@ struct JoinResult {
 
 class Joiner {
  public:
+  struct Via {
+    std::optional<crypto::SessionPublic> key;  // if set, the certificate must have it
+    std::vector<Endpoint> endpoints;
+  };
   struct Options {
     wire::Token token;
     std::vector<std::vector<Endpoint>> endpoints;  // resolved, per hub in the token
     std::string name;
+    std::vector<Via> via{};
   };
   struct NoEvent {};
   using Event = NoEvent;
@@ -54,6 +63,8 @@ class Joiner {
   // Set once a hub accepts or all hubs reject. On timeout, use last_rejection().
   const std::optional<Outcome>& outcome() const { return outcome_; }
   const std::optional<Rejection>& last_rejection() const { return last_rejection_; }
+  // Why certificates were refused, by index in Options::via. The responses are unauthenticated.
+  const std::map<std::size_t, std::string>& refusals() const { return refusals_; }
 
  private:
   struct Attempt {
@@ -77,6 +88,9 @@ class Joiner {
 
   Wall wall(Instant now) const { return wall_at_start_ + (now - start_); }
   void try_next_hub(Instant now);
+  void handle_certificate(Instant now, PathId path, const Endpoint& from,
+                          const HubCertificate& found);
+  void add_hub(const crypto::SessionPublic& key, PathId path, const Endpoint& at);
   void handle_device_events(Instant now);
   void handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes plaintext);
   void handle_joined(Instant now, Attempt& attempt, const wire::Joined& joined);
@@ -85,6 +99,7 @@ class Joiner {
   static std::vector<wire::HubEntry> hub_entries(const Attempt& responder,
                                                  const records::Authority& authority);
   void fail(Attempt& attempt, Rejection rejection);
+  void end_if_all_rejected();
 
   Options options_;
   const LocalIdentity& identity_;
@@ -92,6 +107,11 @@ class Joiner {
   Instant start_;
   Wall wall_at_start_;
   wireguard::Device device_;
+  HubCertificateFetcher fetcher_;
+  std::map<std::size_t, std::string> refusals_;
+  // Until then, a rejection is not final while a certificate is outstanding. The limit keeps a dead
+  // address from delaying the error for the whole timeout.
+  std::optional<Instant> await_certificates_until_;
   std::deque<Attempt> next_hubs_;
   Instant next_hub_at_;
   std::uint32_t next_fragment_ = 0;
