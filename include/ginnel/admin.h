@@ -94,11 +94,11 @@ class GINNEL_EXPORT Admin {
   Future<Result<void, Error>> cancel_invite(std::string_view token,
                                             const CancelInviteOptions& options = {});
   /// Permanently revokes the node with this name or Id. Also fails with kUnknownPeer.
-  Future<Result<void, Error>> revoke(std::string_view peer);
+  Future<Result<void, Error>> revoke(const PeerRef& peer);
   /// Sets and removes ACL tags of a node. Fails like revoke(), or with kRevoked.
-  Future<Result<void, Error>> tag(std::string_view peer, const TagChanges& changes);
+  Future<Result<void, Error>> tag(const PeerRef& peer, const TagChanges& changes);
   /// Renames a node. Fails like tag(), or with kNameTaken.
-  Future<Result<void, Error>> rename(std::string_view peer, std::string_view name);
+  Future<Result<void, Error>> rename(const PeerRef& peer, std::string_view name);
 
   /// Returns the policy in effect as the text of a policy file. Needs no admin key.
   Future<Result<std::string, Error>> policy();

@@ -42,16 +42,16 @@ class GINNEL_EXPORT Diagnostics {
   Future<Result<std::vector<HubInfo>, Error>> hubs() const;
   /// Returns the current path to a peer, or fails with kUnknownPeer. May wait up to 3 s for the
   /// hubs to look it up.
-  Future<Result<PathInfo, Error>> path(std::string_view peer) const;
+  Future<Result<PathInfo, Error>> path(const PeerRef& peer) const;
   /// Reports every change of the path to a peer.
   Subscription on_path(std::function<void(const PeerInfo&)> handler);
   /// Returns the attempts to reach a peer, as shown by `ginnel why`. Waits and fails like path().
-  Future<Result<std::vector<Attempt>, Error>> why(std::string_view peer) const;
+  Future<Result<std::vector<Attempt>, Error>> why(const PeerRef& peer) const;
   /// Asks a node, which may be this one, for its public and LAN endpoints. Access rules treat this
   /// as a request on the channel `ginnel.endpoints`.
   ///
   /// Errors: those of Node::request().
-  Future<Result<PeerEndpoints, Error>> endpoints(std::string_view peer,
+  Future<Result<PeerEndpoints, Error>> endpoints(const PeerRef& peer,
                                                  const EndpointsOptions& options = {});
   /// Returns the live nodes, including this one, that consume or observe `channel`
   /// and that the access rules let this node reach. Changes spread within seconds.

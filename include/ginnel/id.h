@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 namespace ginnel {
 
@@ -56,6 +57,25 @@ class GINNEL_EXPORT Id {
  private:
   Role role_ = Role::kPeer;
   Uuid uuid_{};
+};
+
+/// The parameter type of calls that name a peer. It converts from an Id, and from any string with a
+/// name, an Id's text or a selector such as `@master`. Like std::string_view, it borrows a string.
+class PeerRef {
+ public:
+  /// Refers to `text`, which must outlive this object.
+  template <class Text>
+    requires std::is_convertible_v<const Text&, std::string_view>
+  PeerRef(const Text& text) : text_(text) {}
+  /// Equivalent to `id.text()`, which this object stores.
+  PeerRef(const Id& id) : id_text_(id.text()) {}
+
+  /// Returns the text, which is valid for as long as this object.
+  std::string_view text() const { return id_text_.empty() ? text_ : std::string_view(id_text_); }
+
+ private:
+  std::string_view text_;
+  std::string id_text_;
 };
 
 }  // namespace ginnel

@@ -55,6 +55,7 @@
 
 #include <chrono>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -258,7 +259,7 @@ class GINNEL_EXPORT Node {
   /// Returns a handle to the member list, member tags and queries (see gossip.h).
   Gossip gossip() const { return Gossip(impl_.get()); }
 
-  /// Queues a message and returns. `peer` is a name or an Id string; `channel` is 1 to 64 bytes.
+  /// Queues a message and returns. `peer` is a name or an Id; `channel` is 1 to 64 bytes.
   /// Messages with the same `peer` and `channel` arguments arrive in order and without duplicates.
   ///
   /// If their send window (4 MiB) is full, waits up to SendOptions::timeout for space. By default,
@@ -273,10 +274,10 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer, channel or
   /// headers), kClosed. A failed call has no effect.
-  Result<void, Error> send(std::string_view peer, std::string_view channel,
+  Result<void, Error> send(const PeerRef& peer, std::string_view channel,
                            std::span<const std::byte> data, const SendOptions& options = {});
   /// Overload for text.
-  Result<void, Error> send(std::string_view peer, std::string_view channel, std::string_view text,
+  Result<void, Error> send(const PeerRef& peer, std::string_view channel, std::string_view text,
                            const SendOptions& options = {});
 
   /// Like send(), to each subscriber. The slowest one sets the rate. The message is not
@@ -309,6 +310,14 @@ class GINNEL_EXPORT Node {
   Future<AckResult> send_acked(const std::vector<std::string>& peers, std::string_view channel,
                                std::span<const std::byte> data, std::chrono::nanoseconds timeout,
                                const SendAckedOptions& options = {});
+  /// Overload for Ids. The result has their text.
+  Future<AckResult> send_acked(const std::vector<Id>& peers, std::string_view channel,
+                               std::span<const std::byte> data, std::chrono::nanoseconds timeout,
+                               const SendAckedOptions& options = {});
+  /// Overload for a list in braces, which may mix names and Ids.
+  Future<AckResult> send_acked(std::initializer_list<PeerRef> peers, std::string_view channel,
+                               std::span<const std::byte> data, std::chrono::nanoseconds timeout,
+                               const SendAckedOptions& options = {});
 
   /// Opens or creates an outbox for durable sends (see outbox.h), verifies the whole file, and
   /// resumes the delivery of its messages. With Loop::kExternal, it ends before it returns. Not
@@ -328,12 +337,12 @@ class GINNEL_EXPORT Node {
   /// kUnreachable (the peer crashed or was silent for network.retain, possibly after handling the
   /// request), kTooLarge, kWouldBlock (the 32 MiB window is full; see on_writable()), kUsage,
   /// kVersion (see headers.h), kClosed.
-  Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
+  Future<Result<Message, Error>> request(const PeerRef& peer, std::string_view channel,
                                          std::span<const std::byte> data,
                                          std::chrono::nanoseconds timeout,
                                          const RequestOptions& options = {});
   /// Overload for text.
-  Future<Result<Message, Error>> request(std::string_view peer, std::string_view channel,
+  Future<Result<Message, Error>> request(const PeerRef& peer, std::string_view channel,
                                          std::string_view text, std::chrono::nanoseconds timeout,
                                          const RequestOptions& options = {});
 
@@ -345,7 +354,7 @@ class GINNEL_EXPORT Node {
   /// limit), kLimit (this node is), kUnknownPeer, kWouldBlock (too many are being opened at once),
   /// kUsage (invalid channel, or `peer` is this node), kDenied, kHubUnreachable (the listeners are
   /// unknown), kClosed.
-  Future<Result<Stream, Error>> open_stream(std::string_view peer, std::string_view channel,
+  Future<Result<Stream, Error>> open_stream(const PeerRef& peer, std::string_view channel,
                                             std::chrono::nanoseconds timeout);
 
   /// Accepts the peers' connections to `port` on an ordinary listening socket (see socket.h).
@@ -372,23 +381,23 @@ class GINNEL_EXPORT Node {
   ///
   /// Errors: those of open_stream(), kRefused (the text says why), kLimit (also for descriptors),
   /// kFile (no loopback interface), kUsage (on Windows).
-  Future<Result<Socket, Error>> dial(std::string_view peer, std::uint16_t port,
+  Future<Result<Socket, Error>> dial(const PeerRef& peer, std::uint16_t port,
                                      std::chrono::nanoseconds timeout);
   /// For clients that make their own connections: each one to the returned path is dialed to
   /// `peer`. If that fails, it is closed and the reason is logged.
   ///
   /// Errors: those of listen().
-  Result<SocketPath, Error> forward(std::string_view peer, std::uint16_t port,
+  Result<SocketPath, Error> forward(const PeerRef& peer, std::uint16_t port,
                                     const ForwardOptions& options = {});
 
   /// Sends an unreliable datagram of up to max_datagram() bytes, delivered at most once. May wait
   /// up to 3 s for the hubs to look up an unknown peer.
   ///
   /// Errors: kUnknownPeer, kTooLarge, kUnreachable, kUsage (channel is not 1 to 64 bytes), kClosed.
-  Future<Result<void, Error>> send_datagram(std::string_view peer, std::string_view channel,
+  Future<Result<void, Error>> send_datagram(const PeerRef& peer, std::string_view channel,
                                             std::span<const std::byte> data);
   /// Returns the largest payload, in bytes, that send_datagram() accepts for this peer.
-  std::size_t max_datagram(std::string_view peer) const;
+  std::size_t max_datagram(const PeerRef& peer) const;
 
   /// Returns the current Master, or nullopt if there is none, as is always the case in a
   /// shared-secret network. The result includes a fencing token because a deposed Master may still

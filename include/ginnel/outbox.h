@@ -108,11 +108,11 @@ class GINNEL_EXPORT Outbox {
   /// Errors: kLimit (the outbox is full), kFile (the disk is full or has failed, or the file is
   /// corrupt), kTooLarge (over 16 MiB), kUsage (invalid peer, channel, id, headers or TTL, or a TTL
   /// without OutboxOptions::on_expired), kClosed.
-  Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
+  Future<Result<std::string, Error>> send(const PeerRef& peer, std::string_view channel,
                                           std::span<const std::byte> data,
                                           const OutboxSendOptions& options = {});
   /// Overload for text.
-  Future<Result<std::string, Error>> send(std::string_view peer, std::string_view channel,
+  Future<Result<std::string, Error>> send(const PeerRef& peer, std::string_view channel,
                                           std::string_view text,
                                           const OutboxSendOptions& options = {});
 

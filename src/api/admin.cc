@@ -39,18 +39,19 @@ Future<Result<void, Error>> Admin::cancel_invite(std::string_view token,
       {AdminRequest::CancelInvite{std::string(token), options.revoke_nodes}, passphrase_});
 }
 
-Future<Result<void, Error>> Admin::revoke(std::string_view peer) {
-  return admin_change(backend_, {AdminRequest::Revoke{std::string(peer)}, passphrase_});
+Future<Result<void, Error>> Admin::revoke(const PeerRef& peer) {
+  return admin_change(backend_, {AdminRequest::Revoke{std::string(peer.text())}, passphrase_});
 }
 
-Future<Result<void, Error>> Admin::tag(std::string_view peer, const TagChanges& changes) {
+Future<Result<void, Error>> Admin::tag(const PeerRef& peer, const TagChanges& changes) {
   return admin_change(
-      backend_, {AdminRequest::Tag{std::string(peer), changes.set, changes.remove}, passphrase_});
+      backend_,
+      {AdminRequest::Tag{std::string(peer.text()), changes.set, changes.remove}, passphrase_});
 }
 
-Future<Result<void, Error>> Admin::rename(std::string_view peer, std::string_view name) {
-  return admin_change(backend_,
-                      {AdminRequest::Rename{std::string(peer), std::string(name)}, passphrase_});
+Future<Result<void, Error>> Admin::rename(const PeerRef& peer, std::string_view name) {
+  return admin_change(
+      backend_, {AdminRequest::Rename{std::string(peer.text()), std::string(name)}, passphrase_});
 }
 
 Future<Result<std::string, Error>> Admin::policy() {

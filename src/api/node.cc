@@ -170,14 +170,14 @@ Future<Result<void, Error>> Node::drain(std::chrono::nanoseconds timeout) {
 Id Node::id() const { return impl_ ? impl_->self().id : Id(); }
 std::string Node::name() const { return impl_ ? impl_->self().name : ""; }
 
-Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
+Result<void, Error> Node::send(const PeerRef& peer, std::string_view channel,
                                std::span<const std::byte> data, const SendOptions& options) {
   if (!impl_) return Fail(moved_from_error());
-  return impl_->client().send(broker::Send::Kind::kMessages, peer, channel, data, options);
+  return impl_->client().send(broker::Send::Kind::kMessages, peer.text(), channel, data, options);
 }
 
-Result<void, Error> Node::send(std::string_view peer, std::string_view channel,
-                               std::string_view text, const SendOptions& options) {
+Result<void, Error> Node::send(const PeerRef& peer, std::string_view channel, std::string_view text,
+                               const SendOptions& options) {
   return send(peer, channel, bytes_of(text), options);
 }
 
@@ -213,11 +213,29 @@ Future<AckResult> Node::send_acked(const std::vector<std::string>& peers, std::s
       });
 }
 
-Future<Result<void, Error>> Node::send_datagram(std::string_view peer, std::string_view channel,
+Future<AckResult> Node::send_acked(const std::vector<Id>& peers, std::string_view channel,
+                                   std::span<const std::byte> data,
+                                   std::chrono::nanoseconds timeout,
+                                   const SendAckedOptions& options) {
+  std::vector<std::string> texts;
+  for (const Id& peer : peers) texts.push_back(peer.text());
+  return send_acked(texts, channel, data, timeout, options);
+}
+
+Future<AckResult> Node::send_acked(std::initializer_list<PeerRef> peers, std::string_view channel,
+                                   std::span<const std::byte> data,
+                                   std::chrono::nanoseconds timeout,
+                                   const SendAckedOptions& options) {
+  std::vector<std::string> texts;
+  for (const PeerRef& peer : peers) texts.emplace_back(peer.text());
+  return send_acked(texts, channel, data, timeout, options);
+}
+
+Future<Result<void, Error>> Node::send_datagram(const PeerRef& peer, std::string_view channel,
                                                 std::span<const std::byte> data) {
   return start_call<void>(impl_.get(), [&](auto done, const auto& token) {
     impl_->client().fetch({.kind = CallKind::kDatagram,
-                           .peer = std::string(peer),
+                           .peer = std::string(peer.text()),
                            .channel = std::string(channel),
                            .data = broker::make_payload(to_vector(data))},
                           api::discarding_value<ByteVector>(std::move(done)), token);
@@ -225,7 +243,7 @@ Future<Result<void, Error>> Node::send_datagram(std::string_view peer, std::stri
 }
 
 // Use the limit for the minimum MTU, since the path may change before the send.
-std::size_t Node::max_datagram(std::string_view) const { return node::kDatagramBytesMax; }
+std::size_t Node::max_datagram(const PeerRef&) const { return node::kDatagramBytesMax; }
 
 Subscription Node::on_message(std::string_view channel, std::function<void(const Message&)> handler,
                               const SubscribeOptions& options) {
@@ -241,7 +259,7 @@ Subscription Node::observe(std::string_view channel, std::function<void(const Me
                                    std::move(handler));
 }
 
-Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
+Future<Result<Message, Error>> Node::request(const PeerRef& peer, std::string_view channel,
                                              std::span<const std::byte> data,
                                              std::chrono::nanoseconds timeout,
                                              const RequestOptions& options) {
@@ -252,7 +270,7 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
     if (!headers) return done(Fail(headers.error()));
     impl_->client().start(
         {.kind = kind,
-         .peer = std::string(peer),
+         .peer = std::string(peer.text()),
          .channel = std::string(channel),
          .timeout = timeout,
          .data = impl_->client().outgoing()->copy(data),
@@ -266,7 +284,7 @@ Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_
   });
 }
 
-Future<Result<Message, Error>> Node::request(std::string_view peer, std::string_view channel,
+Future<Result<Message, Error>> Node::request(const PeerRef& peer, std::string_view channel,
                                              std::string_view text,
                                              std::chrono::nanoseconds timeout,
                                              const RequestOptions& options) {
@@ -294,10 +312,10 @@ Subscription Node::on_request(std::string_view channel,
                                    });
 }
 
-Future<Result<Stream, Error>> Node::open_stream(std::string_view peer, std::string_view channel,
+Future<Result<Stream, Error>> Node::open_stream(const PeerRef& peer, std::string_view channel,
                                                 std::chrono::nanoseconds timeout) {
   return start_call<Stream>(impl_.get(), [&](auto done, const auto& token) {
-    impl_->client().open_stream(peer, channel, timeout, std::move(done),
+    impl_->client().open_stream(peer.text(), channel, timeout, std::move(done),
                                 api::StreamTable::Use::kApplication, {}, token);
   });
 }
@@ -415,15 +433,15 @@ Future<Result<std::vector<HubInfo>, Error>> Diagnostics::hubs() const {
   return start_status<std::vector<HubInfo>>(backend_, StatusKind::kHubs);
 }
 
-Future<Result<PathInfo, Error>> Diagnostics::path(std::string_view peer) const {
-  return start_status<PathInfo>(backend_, StatusKind::kPath, peer);
+Future<Result<PathInfo, Error>> Diagnostics::path(const PeerRef& peer) const {
+  return start_status<PathInfo>(backend_, StatusKind::kPath, peer.text());
 }
 
 Subscription Diagnostics::on_path(std::function<void(const PeerInfo&)> handler) {
   return watch_events(backend_, broker::Watch::Kind::kPaths, std::move(handler));
 }
 
-Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(std::string_view peer) const {
+Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(const PeerRef& peer) const {
   using Attempts = std::vector<Attempt>;
   const auto word_fixes = [](Attempts attempts) {
     for (Attempt& attempt : attempts) {
@@ -433,18 +451,18 @@ Future<Result<std::vector<Attempt>, Error>> Diagnostics::why(std::string_view pe
     return attempts;
   };
   return start_call<Attempts>(backend_, [&](auto done, const auto& token) {
-    fetch_status<Attempts>(*backend_, {StatusKind::kWhy, std::string(peer)},
+    fetch_status<Attempts>(*backend_, {StatusKind::kWhy, std::string(peer.text())},
                            api::converting<Attempts>(std::move(done), word_fixes), token);
   });
 }
 
-Future<Result<PeerEndpoints, Error>> Diagnostics::endpoints(std::string_view peer,
+Future<Result<PeerEndpoints, Error>> Diagnostics::endpoints(const PeerRef& peer,
                                                             const EndpointsOptions& options) {
   return start_call<PeerEndpoints>(backend_, [&](const auto& done, const auto& token) {
-    if (peer.size() > broker::kPeerTextBytesMax)
+    if (peer.text().size() > broker::kPeerTextBytesMax)
       return done(Fail(Error{Errc::kUsage, "peer name exceeds 255 bytes", ""}));
     backend_->client().calls().start(
-        {0, CallKind::kRequest, std::string(peer), std::string(node::kEndpointsChannel),
+        {0, CallKind::kRequest, std::string(peer.text()), std::string(node::kEndpointsChannel),
          options.timeout},
         [done](const broker::Completed& result) {
           if (result.error) return done(Fail(*result.error));

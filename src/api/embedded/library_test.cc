@@ -4,6 +4,7 @@
 #include <ginnel/node.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 
@@ -45,6 +46,41 @@ TEST_P(Library, PeerAdministersWithItsOwnKey) {
   EXPECT_EQ(hub.admin().apply_policy("[[allow").get().error().code, Errc::kConfigSyntax);
   laptop.admin({.passphrase = "secret"}).revoke("db").value();
   EXPECT_EQ(hub.admin().tag("db", {.remove = {"role"}}).get().error().code, Errc::kRevoked);
+}
+
+TEST_P(Library, EveryCallThatNamesAPeerTakesAnId) {
+  Node hub = Node::create({.name = "hub", .dir = dir_ + "/hub", .listen = "127.0.0.1:0"}).value();
+  Node bob = Node::join({.token = hub.admin().invite().value(),
+                         .name = "bob",
+                         .dir = dir_ + "/bob",
+                         .listen = "127.0.0.1:0",
+                         .loop = GetParam()})
+                 .value();
+  std::atomic<int> received = 0;
+  const auto messages = hub.on_message("m", [&](const Message&) { ++received; });
+  const auto requests = hub.on_request("r", [](const Request& r) { (void)r.reply(r.text()); });
+  const auto streams = hub.on_stream("s", [](Stream) {});
+  const Id id = hub.id();
+  bob.wait_online(60s).value();
+
+  bob.send(id, "m", "text").value();
+  bob.flush(60s).value();
+  EXPECT_TRUE(bob.send_acked({id}, "m", {}, 60s).get().empty());
+  EXPECT_TRUE(bob.send_acked(std::vector{id}, "m", {}, 60s).get().empty());
+  EXPECT_EQ(received, 3);
+  const auto failed = bob.send_acked({id, "nobody"}, "m", {}, 1ms).get();
+  EXPECT_EQ(std::ranges::count(failed, "nobody", &Failed::peer), 1);
+  EXPECT_EQ(bob.request(id, "r", "echo", 60s).value().from(), id);
+  EXPECT_EQ(bob.open_stream(id, "s", 60s).value().peer(), id);
+  EXPECT_TRUE(bob.send_datagram(id, "m", {}).get());
+  EXPECT_GT(bob.max_datagram(id), 0u);
+  EXPECT_TRUE(bob.diagnostics().path(id).get());
+  EXPECT_TRUE(bob.diagnostics().why(id).get());
+  EXPECT_TRUE(bob.diagnostics().endpoints(id).get());
+
+  EXPECT_TRUE(hub.admin().rename(bob.id(), "db").get());
+  EXPECT_TRUE(hub.admin().tag(bob.id(), {.set = {{"role", "db"}}}).get());
+  EXPECT_TRUE(hub.admin().revoke(bob.id()).get());
 }
 
 TEST_P(Library, CanceledJoinCanBeRepeated) {

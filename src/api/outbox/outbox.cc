@@ -83,15 +83,15 @@ Outbox& Outbox::operator=(Outbox&& other) noexcept {
   return *this;
 }
 
-Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
+Future<outbox::SendResult> Outbox::send(const PeerRef& peer, std::string_view channel,
                                         std::span<const std::byte> data,
                                         const OutboxSendOptions& options) {
   return api::start_call<std::string>(worker_.get(), [&](auto done, const auto&) {
-    worker_->submit(peer, channel, data, options, std::move(done));
+    worker_->submit(peer.text(), channel, data, options, std::move(done));
   });
 }
 
-Future<outbox::SendResult> Outbox::send(std::string_view peer, std::string_view channel,
+Future<outbox::SendResult> Outbox::send(const PeerRef& peer, std::string_view channel,
                                         std::string_view text, const OutboxSendOptions& options) {
   return send(peer, channel, bytes_of(text), options);
 }

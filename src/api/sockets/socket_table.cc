@@ -376,20 +376,20 @@ Result<ListeningSocket, Error> Node::listen(std::uint16_t port) {
   return out;
 }
 
-Result<SocketPath, Error> Node::forward(std::string_view peer, std::uint16_t port,
+Result<SocketPath, Error> Node::forward(const PeerRef& peer, std::uint16_t port,
                                         const ForwardOptions& options) {
   if (port == 0) return Fail(api::zero_port_error());
-  if (auto error = check_any_target(peer)) return Fail(*std::move(error));
+  if (auto error = check_any_target(peer.text())) return Fail(*std::move(error));
   Result<SocketPath, Error> out = Fail(api::node_closed_error());
-  const api::PeerPort to{std::string(peer), port};
+  const api::PeerPort to{std::string(peer.text()), port};
   SocketTable::with(impl_.get(),
                     [&](SocketTable& table) { out = table.forward(to, options.timeout); });
   return out;
 }
 
-Future<Result<Socket, Error>> Node::dial(std::string_view peer, std::uint16_t port,
+Future<Result<Socket, Error>> Node::dial(const PeerRef& peer, std::uint16_t port,
                                          Nanoseconds timeout) {
-  const api::PeerPort to{std::string(peer), port};
+  const api::PeerPort to{std::string(peer.text()), port};
   return api::start_call<Socket>(impl_.get(), [&](const auto& done, const auto& token) {
     if (port == 0) return done(Fail(api::zero_port_error()));
     if (!SocketTable::with(impl_.get(),

@@ -13,11 +13,11 @@ Error unsupported_error() {
 
 Result<ListeningSocket, Error> Node::listen(std::uint16_t) { return Fail(unsupported_error()); }
 
-Result<SocketPath, Error> Node::forward(std::string_view, std::uint16_t, const ForwardOptions&) {
+Result<SocketPath, Error> Node::forward(const PeerRef&, std::uint16_t, const ForwardOptions&) {
   return Fail(unsupported_error());
 }
 
-Future<Result<Socket, Error>> Node::dial(std::string_view, std::uint16_t, Nanoseconds) {
+Future<Result<Socket, Error>> Node::dial(const PeerRef&, std::uint16_t, Nanoseconds) {
   return api::start_call<Socket>(
       impl_.get(), [](const auto& done, const auto&) { done(Fail(unsupported_error())); });
 }
