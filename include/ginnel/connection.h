@@ -1,6 +1,8 @@
 /// @file
 /// The state that Node::on_connection() reports.
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <cstdint>
 #include <string_view>
 

@@ -127,7 +127,7 @@ struct GINNEL_EXPORT Error {
     remedy_arguments = std::move(arguments);
   }
 
-  /// Throws this error as a BadResult.
+  /// Throws this error as a BadResult. In a program without exceptions, that terminates it.
   [[noreturn]] void raise() const;
 };
 
@@ -142,7 +142,5 @@ class GINNEL_EXPORT BadResult : public std::runtime_error {
  private:
   Error error_;
 };
-
-inline void Error::raise() const { throw BadResult(*this); }
 
 }  // namespace ginnel

@@ -7,6 +7,8 @@
 ///   if (const auto context = message.header("traceparent")) start_span(*context);
 /// @endcode
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <map>
 #include <string>
 

@@ -10,6 +10,7 @@
 /// Id is a copyable, ordered, hashable value type. Only text() allocates.
 #pragma once
 #include <ginnel/export.h>
+#include <ginnel/require_cxx20.h>
 
 #include <array>
 #include <compare>

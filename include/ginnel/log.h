@@ -1,6 +1,8 @@
 /// @file
 /// Log output of Node and gossip::Memberlist.
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <functional>
 #include <string_view>
 

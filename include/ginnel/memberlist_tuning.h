@@ -11,6 +11,8 @@
 /// be similar, since infrequent probes delay failure detection. Memberlist::create() rejects
 /// invalid values with kUsage and names the setting.
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

@@ -15,6 +15,8 @@
 /// A handler gets a Request whose channel() is the query's name. Only a member's first reply is
 /// sent, and failing the Request sends nothing. Request::reply() fails with kTooLarge or kTimeout.
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>

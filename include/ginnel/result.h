@@ -9,6 +9,8 @@
 /// Never allocates. On an error, value() calls the error's `raise()` method if it has one
 /// (ginnel::Error throws ginnel::BadResult), and aborts otherwise.
 #pragma once
+#include <ginnel/require_cxx20.h>
+
 #include <cstdlib>
 #include <optional>
 #include <utility>

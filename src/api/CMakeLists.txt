@@ -49,6 +49,12 @@ ginnel_module(memberlist COLD
   DEPS ginnel_api ginnel_gossip ginnel_threads
   TESTS memberlist/memberlist_test.cc memberlist/tuning_test.cc)
 
+if(GINNEL_BUILD_TESTS)
+  add_library(ginnel_cxx_headers OBJECT header_no_exceptions.cc)
+  target_compile_options(ginnel_cxx_headers PRIVATE -fno-exceptions)
+  add_dependencies(api_test ginnel_cxx_headers)
+endif()
+
 add_subdirectory(c)
 add_subdirectory(outbox)
 add_subdirectory(sockets)

@@ -7,4 +7,7 @@ BadResult::BadResult(Error error)
                          (error.hint.empty() ? "" : " (hint: " + error.hint + ")")),
       error_(std::move(error)) {}
 
+// Not inline, so that the headers compile with -fno-exceptions.
+void Error::raise() const { throw BadResult(*this); }
+
 }  // namespace ginnel

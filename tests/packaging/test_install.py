@@ -95,6 +95,16 @@ def test_default_install_is_minimal(installed):
     assert not internal, "the library exports internal symbols"
 
 
+def test_cxx_headers_first_say_that_they_need_cxx20(installed):
+    headers = [name for name in installed.headers() if not name.endswith(("_c.h", "/export.h")) and name.startswith("ginnel/")]
+    assert "ginnel/memberlist.h" in headers
+    for header in headers:
+        result = subprocess.run(["c++", "-std=c++17", "-MM", "-xc++", f"-I{installed.prefix}/include", "-"], check=False,
+                                input=f"#include <{header}>\n", text=True, capture_output=True)
+        errors = re.findall(r"error: .*", result.stderr)
+        assert errors and "require C++20" in errors[0], f"{header}: {result.stderr}"
+
+
 def test_shows_version(installed):
     text = run(os.path.join(installed.prefix, "bin", "ginnel"), "version")
     assert "ginnel" in text, text
