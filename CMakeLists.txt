@@ -6,7 +6,7 @@ if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Debug, Release, RelWithDebInfo or MinSizeRel")
   endif()
   set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "C++ flags for Release builds")
-  option(BUILD_SHARED_LIBS "Build libginnel as a shared library" ON)
+  option(BUILD_SHARED_LIBS "Build shared libraries, and not only static ones" ON)
   set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
   set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 endif()
@@ -15,8 +15,9 @@ project(ginnel VERSION 0.5.0 LANGUAGES C CXX
   DESCRIPTION "Mesh VPN and peer-to-peer messaging library")
 
 include(CMakeDependentOption)
-cmake_dependent_option(GINNEL_BUILD_DAEMON
-  "Build the ginnel program (daemon and CLI)" ${PROJECT_IS_TOP_LEVEL} "NOT WIN32" OFF)
+option(GINNEL_BUILD_NODE "Build libginnel; if OFF, only ginnel::memberlist is built" ON)
+cmake_dependent_option(GINNEL_BUILD_DAEMON "Build the ginnel program (daemon and CLI)"
+  ${PROJECT_IS_TOP_LEVEL} "GINNEL_BUILD_NODE;NOT WIN32" OFF)
 cmake_dependent_option(GINNEL_WITH_WEB_UI "Embed the web UI" ON GINNEL_BUILD_DAEMON OFF)
 cmake_dependent_option(GINNEL_WITH_SYSTEMD
   "Support systemd: units, journal and systemd-resolved" ON GINNEL_BUILD_DAEMON OFF)
@@ -33,6 +34,11 @@ option(GINNEL_UNITY_BUILD "Compile each module as one translation unit" ON)
 option(GINNEL_FUZZ "Build the fuzz targets with libFuzzer (Clang only)" OFF)
 set(GINNEL_SANITIZE "" CACHE STRING "Argument of -fsanitize, for example address,undefined")
 
+foreach(part TESTS EXAMPLES BENCHMARKS SIM TOOLS)
+  if(GINNEL_BUILD_${part} AND NOT GINNEL_BUILD_NODE)
+    message(FATAL_ERROR "GINNEL_BUILD_${part} requires GINNEL_BUILD_NODE")
+  endif()
+endforeach()
 if((GINNEL_BUILD_TESTS OR GINNEL_BUILD_BENCHMARKS) AND NOT WIN32)
   set(GINNEL_BUILD_SIM ON)
   set(GINNEL_BUILD_TOOLS ON)

@@ -25,7 +25,7 @@ class BuildLibrary(build_ext):
         self.spawn(["cmake", "-S", ".", "-B", self.build_temp, "-DGINNEL_BUILD_DAEMON=OFF",
                     "-DBUILD_SHARED_LIBS=ON", "-DCMAKE_INSTALL_LIBDIR=lib",
                     *shlex.split(os.environ.get("CMAKE_ARGS", ""))])
-        self.spawn(["cmake", "--build", self.build_temp, "--target", "libginnel"])
+        self.spawn(["cmake", "--build", self.build_temp, "--target", "libginnel", "libginnel_memberlist"])
         target = self.get_ext_fullpath(ext.name)
         self.mkpath(os.path.dirname(target))
         with tempfile.TemporaryDirectory() as prefix:

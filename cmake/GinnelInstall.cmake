@@ -9,7 +9,13 @@ if(PROJECT_IS_TOP_LEVEL)
   install(CODE "$<$<CONFIG:Release,MinSizeRel>:set(CMAKE_INSTALL_DO_STRIP ON)>" ALL_COMPONENTS)
 endif()
 
-install(TARGETS libginnel EXPORT ginnelTargets
+set(libraries libginnel libginnel_static libginnel_memberlist libginnel_memberlist_static)
+foreach(library IN LISTS libraries)
+  if(NOT TARGET ${library})
+    list(REMOVE_ITEM libraries ${library})
+  endif()
+endforeach()
+install(TARGETS ${libraries} EXPORT ginnelTargets
   LIBRARY COMPONENT library NAMELINK_COMPONENT development
   RUNTIME COMPONENT library
   ARCHIVE COMPONENT development
@@ -18,7 +24,9 @@ install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/ginnel COMPONENT 
 install(DIRECTORY include/ginnel TYPE INCLUDE COMPONENT development PATTERN sim.h EXCLUDE)
 install(EXPORT ginnelTargets NAMESPACE ginnel:: DESTINATION ${package_dir} COMPONENT development)
 
-get_target_property(GINNEL_LIBRARY_TYPE libginnel TYPE)
+list(GET libraries 0 largest)
+get_target_property(GINNEL_LARGEST_LIBRARY ${largest} EXPORT_NAME)
+get_target_property(GINNEL_LIBRARY_TYPE ${largest} TYPE)
 configure_package_config_file(cmake/ginnelConfig.cmake.in ginnelConfig.cmake
   INSTALL_DESTINATION ${package_dir} NO_SET_AND_CHECK_MACRO NO_CHECK_REQUIRED_COMPONENTS_MACRO)
 # Before 1.0, a minor release may break the API.
@@ -36,15 +44,31 @@ else()
   file(RELATIVE_PATH pc_includedir ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
   string(PREPEND pc_includedir [[${libdir}/]])
 endif()
-set(pc_requires "")
-set(pc_libs "")
-if(GINNEL_LIBRARY_TYPE STREQUAL "STATIC_LIBRARY")
+# One file for each target: ginnel, ginnel-static, ginnel-memberlist and ginnel-memberlist-static.
+# Requires.private would make even the users of a shared library install the dependencies' files.
+foreach(library IN LISTS libraries)
+  string(REGEX REPLACE "^lib" "" pc_name ${library})
+  string(REPLACE "_" "-" pc_name ${pc_name})
+  string(REPLACE "-static" "" file ${pc_name})
+  set(pc_description "${PROJECT_DESCRIPTION}")
   set(pc_requires "openssl libsodium libisal re2 sqlite3 tomlplusplus")
-  set(pc_libs "-lstdc++ -lm -pthread ${GINNEL_ATOMIC_LIBRARY}")
+  if(library MATCHES memberlist)
+    set(pc_description "Gossip membership that interoperates with memberlist and serf")
+    set(pc_requires "libcrypto libsodium libisal re2 sqlite3")
+  endif()
+  set(pc_libs "-l:lib${file}.a -lstdc++ -lm -pthread ${GINNEL_ATOMIC_LIBRARY}")
+  get_target_property(type ${library} TYPE)
+  if(type STREQUAL "SHARED_LIBRARY")
+    set(pc_requires "")
+    set(pc_libs -l${file})
+  endif()
+  configure_file(cmake/ginnel.pc.in ${pc_name}.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/${pc_name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
+    COMPONENT development)
+endforeach()
+if(NOT GINNEL_BUILD_NODE)
+  return()
 endif()
-configure_file(cmake/ginnel.pc.in ginnel.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/ginnel.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig
-  COMPONENT development)
 
 if(GINNEL_BUILD_DAEMON)
   install(TARGETS ginnel COMPONENT program)

@@ -105,6 +105,34 @@ function(ginnel_bundle target)
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
 endfunction()
 
+# ginnel_public_library(TARGET NAME FILE MODULE...)
+# Bundles the modules as libFILE. ginnel::NAME follows BUILD_SHARED_LIBS, and ginnel::NAME_static
+# is always static. Objects that were compiled for a DLL cannot also form a static library.
+function(ginnel_public_library target name file)
+  add_library(${target})
+  add_library(ginnel::${name} ALIAS ${target})
+  ginnel_bundle(${target} ${ARGN})
+  set_target_properties(${target} PROPERTIES OUTPUT_NAME ${file} EXPORT_NAME ${name}
+    SOVERSION 4  # GINNEL_ABI_VERSION
+    VERSION 4.${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
+  if(NOT BUILD_SHARED_LIBS)
+    add_library(${target}_static INTERFACE)
+    target_link_libraries(${target}_static INTERFACE ${target})
+  elseif(WIN32)
+    return()
+  else()
+    set(exports ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
+    configure_file(${PROJECT_SOURCE_DIR}/cmake/exports.map.in ${exports} @ONLY)
+    target_link_options(${target} PRIVATE LINKER:--version-script=${exports})
+    set_target_properties(${target} PROPERTIES LINK_DEPENDS ${exports})
+    add_library(${target}_static STATIC)
+    ginnel_bundle(${target}_static ${ARGN})
+    set_target_properties(${target}_static PROPERTIES OUTPUT_NAME ${file})
+  endif()
+  add_library(ginnel::${name}_static ALIAS ${target}_static)
+  set_target_properties(${target}_static PROPERTIES EXPORT_NAME ${name}_static)
+endfunction()
+
 if(GINNEL_BUILD_TESTS)
   add_custom_target(unit_tests)  # everything that the tests labeled `unit` need
 endif()

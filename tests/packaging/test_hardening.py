@@ -40,6 +40,6 @@ def checks(path, stripped):
 
 @pytest.mark.requires(OBJDUMP)
 def test_hardening(artifact, pytestconfig):
-    for path in pytestconfig.getoption("elf") or [artifact("ginnel"), artifact("lib/libginnel.so")]:
+    for path in pytestconfig.getoption("elf") or map(artifact, ("ginnel", "lib/libginnel.so", "lib/libginnel-memberlist.so")):
         missing = [name for name, present in checks(path, pytestconfig.getoption("stripped")) if not present]
         assert not missing, path

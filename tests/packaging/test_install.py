@@ -15,6 +15,7 @@ from support.hello import check_hello
 pytestmark = pytest.mark.requires("ninja")
 
 CORES = ["base", "crypto", "kcp", "path", "relay", "stun", "swim", "wire", "wireguard"]
+CONSUMER = str(SOURCE_DIR / "tests/packaging/consumer")
 HELLO_PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(hello LANGUAGES CXX)
@@ -87,9 +88,11 @@ def test_default_install_is_minimal(installed):
     public = {"ginnel/" + name for name in os.listdir(f"{SOURCE_DIR}/include/ginnel") if name != "sim.h"}
     libraries = {os.path.realpath(path) for path in glob.glob(f"{installed.prefix}/lib*/lib*")}
     programs = os.listdir(f"{installed.prefix}/bin")
-    assert installed.headers() == public and len(libraries) == 1 and programs == ["ginnel"], \
+    shared = {path for path in libraries if not path.endswith(".a")}
+    assert {os.path.basename(path) for path in libraries - shared} == {"libginnel.a", "libginnel-memberlist.a"}
+    assert installed.headers() == public and len(shared) == 2 and programs == ["ginnel"], \
         f"headers: {installed.headers() ^ public}, libraries: {libraries}, programs: {programs}"
-    symbols = run("nm", "--dynamic", "--defined-only", "--demangle", *libraries)
+    symbols = run("nm", "--dynamic", "--defined-only", "--demangle", *shared)
     internal = re.findall(r"^\w+ \w ((?:std|nlohmann|ginnel::(?:api|node|runtime|swim))::.*)", symbols, re.M)
     internal = [name for name in internal if not name.startswith("ginnel::api::FutureState::")]  # future.h calls these
     assert not internal, "the library exports internal symbols"
@@ -103,6 +106,46 @@ def test_cxx_headers_first_say_that_they_need_cxx20(installed):
                                 input=f"#include <{header}>\n", text=True, capture_output=True)
         errors = re.findall(r"error: .*", result.stderr)
         assert errors and "require C++20" in errors[0], f"{header}: {result.stderr}"
+
+
+def test_memberlist_library_has_no_node(installed):
+    (archive,) = glob.glob(f"{installed.prefix}/lib*/libginnel-memberlist.a")
+    namespaces = set(re.findall(r"ginnel::(\w+)::", run("nm", "--demangle", archive)))
+    assert "swim" in namespaces and namespaces.isdisjoint({"config", "node", "raft", "records", "wireguard"})
+
+
+def run_consumer(installed, target, *missing):
+    options = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=TRUE" for name in ("Boost", "nlohmann_json", *missing)]
+    out = installed.build(CONSUMER, f"-DLIBRARY={target}", *options)
+    run("ctest", "--test-dir", out, "--output-on-failure", "--no-tests=error")
+    return out
+
+
+def test_shared_memberlist_needs_no_packages(installed):
+    out = run_consumer(installed, "memberlist", "OpenSSL", "PkgConfig", "tomlplusplus")
+    loaded = run("ldd", f"{out}/memberlist")
+    assert "libginnel-memberlist.so" in loaded and "libginnel.so" not in loaded and "toml" not in loaded
+
+
+def test_static_memberlist_needs_only_its_packages(installed):
+    out = run_consumer(installed, "memberlist_static", "tomlplusplus")
+    assert "libginnel" not in run("ldd", f"{out}/memberlist")
+
+
+def test_static_libginnel(installed):
+    assert "libginnel" not in run("ldd", run_consumer(installed, "ginnel_static") + "/main_c")
+
+
+@pytest.mark.parametrize("package, source", [("ginnel-static", "main.c"), ("ginnel-memberlist", "memberlist.cc"),
+                                             ("ginnel-memberlist-static", "memberlist.cc")])
+def test_pkg_config(installed, workdir, package, source):
+    (libdir,) = map(os.path.dirname, glob.glob(f"{installed.prefix}/lib*/libginnel.a"))
+    environment = dict(os.environ, PKG_CONFIG_PATH=f"{libdir}/pkgconfig", LD_LIBRARY_PATH=libdir)
+    flags = run("pkg-config", "--cflags", "--libs", package, env=environment).split()
+    compiler = ["cc"] if source.endswith(".c") else ["c++", "-std=c++20"]
+    run(*compiler, f"{CONSUMER}/{source}", *flags, "-o", f"{workdir}/program")
+    run(f"{workdir}/program", env=environment)
+    assert ("libginnel" in run("ldd", f"{workdir}/program")) != package.endswith("-static")
 
 
 def test_shows_version(installed):

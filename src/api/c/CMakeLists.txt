@@ -1,7 +1,7 @@
 ginnel_module(c_api COLD
   SOURCES admin.cc codes.cc futures.cc inbox.cc kv.cc locks.cc memberlist.cc messages.cc node.cc
     outbox.cc metadata.cc queries.cc sockets.cc status.cc streams.cc
-  DEPS ginnel_backends ginnel_memberlist ginnel_outbox ginnel_sockets)
+  DEPS ginnel_backends ginnel_memberlist_api ginnel_outbox ginnel_sockets)
 target_compile_definitions(ginnel_c_api PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
 ginnel_test(c_test SOURCES c_test.cc DEPS ginnel::ginnel)

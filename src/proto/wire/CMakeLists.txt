@@ -1,8 +1,12 @@
-# Separate from the rest, so that the core `path` needs no cryptographic library.
-ginnel_module(framing SOURCES fields.cc frame.cc frame_traits.cc DEPS ginnel_base)
+# Separate from the rest, so that the core `path` needs no cryptographic library, and
+# ginnel::memberlist none of the node's formats.
+ginnel_module(framing SOURCES fields.cc frame.cc frame_traits.cc headers.cc DEPS ginnel_base)
+if(NOT GINNEL_BUILD_NODE)
+  return()
+endif()
 
 ginnel_module(wire
-  SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fragment.cc headers.cc
+  SOURCES beacon.cc channel_set.cc control_message.cc dns_settings.cc fragment.cc
     hello.cc identity.cc join.cc kcp_stream.cc lock.cc network_defaults.cc network_info.cc parcel.cc
     shared_secret.cc signing.cc token.cc
   DEPS ginnel_base ginnel_crypto ginnel_framing
