@@ -26,6 +26,7 @@ ginnel_example(telemetry telemetry.cc ginnel::ginnel)
 ginnel_example(network network.cc ginnel::ginnel)
 ginnel_example(leader leader.cc ginnel::ginnel)
 ginnel_example(memberlist memberlist.cc ginnel::memberlist)
+ginnel_example(pekonode pekonode.cc ginnel::memberlist)
 ginnel_example(pool pool.cc ginnel::ginnel)
 
 ginnel_test(example_fixture_test SOURCES fixture_test.cc DEPS ginnel::ginnel)

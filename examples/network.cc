@@ -22,5 +22,5 @@ int main(int argc, char** argv) {
   const auto greeter = bob.on_request("greet", [](const ginnel::Request& request) {
     request.reply("hello, " + request.text()).value();
   });
-  std::puts(alice.request("bob", "greet", "alice", 20s).get().value().text().c_str());
+  std::puts(alice.request(bob.id(), "greet", "alice", 20s).get().value().text().c_str());
 }

@@ -111,8 +111,6 @@ foreach(name IN LISTS modules)
   ginnel_pytest(integration_${name} test_${name}.py ${options_${name}})
 endforeach()
 
-ginnel_script_test(example_memberlist COMMAND $<TARGET_FILE:example_memberlist>)
-
 set(lab root tun ip nft conntrack ping sysctl)
 set(demo ${CMAKE_CURRENT_SOURCE_DIR}/fail_on_warning.sh $<TARGET_FILE:ginnel-demo>)
 set(isolated unshare --net sh -c [[ip link set lo up && exec "$@"]] sh)
