@@ -140,10 +140,14 @@ class StreamOutage : public ::testing::TestWithParam<int>, Workload {
   Network network_{world_, *this, 0.5};
   MachineId hub_;
   std::array<End, 2> ends_;
+  int undelivered_ = 0;
 
  private:
   void on_message(MachineId, MachineId, const std::string&, ConstBytes) override {}
   void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  void on_undelivered(MachineId, MachineId, const std::string&, ConstBytes) override {
+    ++undelivered_;
+  }
   void on_packet(MachineId, ConstBytes) override {}
   std::vector<std::string> stream_channels() const override { return {"logs"}; }
   void on_stream_event(MachineId, const node::Event& event) override {
@@ -196,6 +200,16 @@ TEST_P(StreamOutage, FifteenMinutesOfSilenceEndTheStream) {
   ASSERT_FALSE(has_failed(ends_[1 - side]));
   run(15s);
   EXPECT_TRUE(has_failed(ends_[1 - side]));
+}
+
+TEST_P(StreamOutage, MessageWaitsForAllOfRetainBesideAStream) {
+  world_.crash(ends_[1].machine);
+  run(rng_.between(1s, 100s));
+  ASSERT_TRUE(network_.send(ends_[0].machine, ends_[1].machine, "chat", bytes_of("hello")));
+  run(28s);
+  EXPECT_EQ(undelivered_, 0);
+  run(4s);
+  EXPECT_EQ(undelivered_, 1);
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, StreamOutage, ::testing::Range(0, sweep_size(5, 100)));

@@ -243,16 +243,21 @@ void Messaging::update_peer_timeout(Instant now, Session& session) {
     state.peer_timeout.tick(now, last_useful_activity(sessions_, session), state.awaits_peer);
 }
 
-// Parcels fail each time that the peer has been silent for another Config::retain. With nothing to
-// retransmit, only a probe distinguishes a dead peer from a quiet one.
+// Parcels fail once they have waited for a silent peer for Config::retain. The silence that only a
+// stream has waited through does not count toward that. With nothing to retransmit, only a probe
+// distinguishes a dead peer from a quiet one.
 void Messaging::check_peer_timeout(Instant now, Session& session) {
   PeerTimeout& timeout = session.messages.peer_timeout;
   if (now < *timeout.next_tick()) return;
   const Nanoseconds before = timeout.elapsed();
   timeout.tick(now, last_useful_activity(sessions_, session), awaits_peer(session));
   const Nanoseconds silence = timeout.elapsed();
-  if (silence / config_.retain > before / config_.retain) {
-    if (session.id) subscriptions_.report_silence(now, *session.id, now);
+  if (session.id && silence / config_.retain > before / config_.retain)
+    subscriptions_.report_silence(now, *session.id, now);
+  const bool has_stream = session.id && streams_.has_open(*session.id);
+  if (has_stream && !sender_.has_parcels_for(*session.id)) timeout.start_lap();
+  if (timeout.lap() >= config_.retain) {
+    timeout.start_lap();
     sender_.handle_peer_loss(session, MessageSender::PeerLoss::kTimedOut,
                              silence_error(session, "network.retain"));
   }
@@ -261,8 +266,7 @@ void Messaging::check_peer_timeout(Instant now, Session& session) {
     return streams_.fail_all(session, silence_error(session, "15 minutes"));
   }
   // An outage can outlast the keys, and would let the node become idle and back off from its hubs.
-  if (silence >= config_.retain / 3 && session.id && streams_.has_open(*session.id))
-    (void)opener_->ensure_session(now, *session.id);
+  if (silence >= config_.retain / 3 && has_stream) (void)opener_->ensure_session(now, *session.id);
   const bool needs_probe = timeout.next_tick() && session.is_ready() && session.has_key_pair &&
                            !session.messages.has_unacknowledged() &&
                            silence + PeerTimeout::kTickInterval >= config_.retain / 6;

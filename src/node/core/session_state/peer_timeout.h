@@ -19,7 +19,7 @@ class PeerTimeout {
       return;
     }
     if (!last_tick_ || (last_received && *last_received >= *last_tick_)) {
-      elapsed_ = Nanoseconds(0);
+      elapsed_ = lap_start_ = Nanoseconds(0);
     } else {
       elapsed_ += std::min(now - *last_tick_, 2 * kTickInterval);
     }
@@ -27,6 +27,9 @@ class PeerTimeout {
   }
   void stop() { last_tick_.reset(); }
   Nanoseconds elapsed() const { return last_tick_ ? elapsed_ : Nanoseconds(0); }
+  // The part of elapsed() since start_lap(), or all of it if the silence began later.
+  Nanoseconds lap() const { return last_tick_ ? elapsed_ - lap_start_ : Nanoseconds(0); }
+  void start_lap() { lap_start_ = elapsed_; }
   std::optional<Instant> next_tick() const {
     return last_tick_ ? std::optional(*last_tick_ + kTickInterval) : std::nullopt;
   }
@@ -34,6 +37,7 @@ class PeerTimeout {
  private:
   std::optional<Instant> last_tick_;  // set while data is pending
   Nanoseconds elapsed_{};
+  Nanoseconds lap_start_{};
 };
 
 }  // namespace ginnel::node
