@@ -241,6 +241,22 @@ def test_identity_follows_the_admins_and_not_the_peer(api, nodes, connection, sh
     assert server.whois(accepted.getpeername()[0]).tags == {"team": "dev"}
 
 
+def test_whois_forgets_the_address_of_a_peer_without_a_connection(nodes, join):
+    server, client = nodes[0], join(f"{nodes[0].name}-visitor")
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(client, server.name, listener)
+        with dialed, accepted:
+            address = accepted.getpeername()
+        assert server.whois(address).name == client.name
+
+        def is_forgotten():
+            with contextlib.suppress(Exception):
+                return not server.whois(address)
+            return True
+
+        wait_for("the address is forgotten", is_forgotten)
+
+
 def test_whois_fails_closed(api, nodes):
     server, client = nodes
     with server.listen(PORT) as listener, contextlib.ExitStack() as stack:

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "io/clock.h"
+
 namespace ginnel::api {
 namespace {
 
@@ -118,6 +120,7 @@ void StreamTable::accept(const broker::StreamAccepted& accepted, const std::stri
   State& state = *streams_.at(accepted.stream);
   state.is_accepted = true;
   state.address = address;
+  if (!address.empty()) ++callers_[address].streams;
   record_caller(state);
   lock.unlock();
   if (acceptor.thread == Thread::kIo) {
@@ -133,24 +136,29 @@ void StreamTable::apply(State& stream, const broker::StreamIdentity& identity) {
 }
 
 // All streams of a peer share the entry, or an idle one would preserve the tags that it has lost.
-// A server may still be handling a request whose connection has ended, so recent callers are kept.
 void StreamTable::record_caller(const State& stream) {
-  constexpr std::size_t kRecentUpdates = 1024;
+  if (!stream.address.empty()) callers_.at(stream.address).identity = stream.peer;
+}
+
+// A server may still be handling a request whose connection has ended, so the entry lingers. It
+// must not do so for long, since nothing updates it if the peer is revoked or loses a tag.
+void StreamTable::release_caller(const State& stream) {
+  constexpr Nanoseconds kCallerLinger = 5s;
   if (stream.address.empty()) return;
-  callers_[stream.address] = {stream.peer, ++caller_updates_};
-  if (callers_.size() <= 2 * (streams_.size() + kRecentUpdates)) return;
-  std::set<std::string_view> connected;
-  for (const auto& [number, other] : streams_) connected.insert(other->address);
-  std::erase_if(callers_, [&](const auto& entry) {
-    return entry.second.update + kRecentUpdates < caller_updates_ &&
-           !connected.contains(entry.first);
-  });
+  const Instant now = io::now();
+  Caller& caller = callers_.at(stream.address);
+  --caller.streams;
+  caller.expiry = now + kCallerLinger;
+  if (now < next_caller_sweep_) return;
+  next_caller_sweep_ = now + kCallerLinger;
+  std::erase_if(callers_, [&](const auto& entry) { return !entry.second.is_current(now); });
 }
 
 std::optional<PeerIdentity> StreamTable::caller_at(const std::string& address) const {
   const Guard lock(mutex_);
   const auto it = callers_.find(address);
-  return it == callers_.end() ? std::nullopt : std::optional(it->second.identity);
+  if (it == callers_.end() || !it->second.is_current(io::now())) return std::nullopt;
+  return it->second.identity;
 }
 
 std::string StreamTable::address(const State& stream) const {
@@ -402,6 +410,7 @@ void StreamTable::close(State& stream, const Error& reason) {
 
 void StreamTable::apply(State& stream, const broker::StreamRemoved& removed) {
   credit_writes(stream, stream.cost);
+  release_caller(stream);
   streams_.erase(removed.stream);
 }
 
@@ -414,6 +423,7 @@ void StreamTable::abort(const Error& reason) {
   for (const auto& [number, stream] : std::exchange(streams_, {})) {
     stream->is_closed = true;
     credit_writes(*stream, stream->cost);
+    release_caller(*stream);
     if (!stream->is_settled(stream->write_offset())) record_undelivered(*stream, error);
     if (!stream->chunks.empty()) detached_.insert(stream.get());
     for (State::Side* side : {&stream->in, &stream->out}) {

@@ -91,13 +91,17 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   };
   struct Caller {
     PeerIdentity identity;
-    std::uint64_t update = 0;  // the value of caller_updates_
+    std::size_t streams = 0;
+    Instant expiry;  // applies once no stream is left
+
+    bool is_current(Instant now) const { return streams > 0 || now < expiry; }
   };
 
   void remove_acceptor(std::uint64_t number);
   void accept(const broker::StreamAccepted& accepted, const std::string& address);
   // These require the mutex.
   void record_caller(const State& stream);
+  void release_caller(const State& stream);
   void apply(State& stream, broker::StreamData& received);
   void apply(State& stream, const broker::StreamStatus& status);
   void apply(State& stream, const broker::StreamRemoved& removed);
@@ -120,7 +124,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   std::set<State*> detached_;              // held streams of lost connections that had unread data
   std::size_t backlog_ = 0;                // in all write windows
   std::map<std::string, Caller> callers_;  // by address; see record_caller()
-  std::uint64_t caller_updates_ = 0;
+  Instant next_caller_sweep_;
   Losses losses_;
   std::uint64_t flushes_ = 0;  // calls of take_failure() that failed
   Error last_failure_;
