@@ -127,6 +127,17 @@ def test_hub_at_a_new_address(hub, workdir):
     assert_registers(node, "hub-a")
 
 
+def test_an_address_that_the_hub_does_not_advertise_is_kept(hub, workdir):
+    local = address(hub)
+    hub.shut_down()
+    hub.run("config", "set", "hub.public", f"127.0.0.1:{free_port()}")
+    hub.up()
+    node = Daemon(hub.program, f"{workdir}/alice")
+    result = join(node, hub.invite(1), "--via", local)
+    assert result.returncode == 0, result.stderr
+    assert_registers(node, "hub-a")
+
+
 def test_a_dead_address_does_not_delay_a_rejection(hub, workdir):
     """With this timeout, a command that waits for the dead address would outlast the test's own."""
     token = hub.invite(1)

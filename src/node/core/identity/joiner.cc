@@ -69,7 +69,8 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
 // As with a hub in the token, the node learns only from the records whether this one is revoked.
 void Joiner::handle_certificate(Instant now, PathId path, const Endpoint& from,
                                 const HubCertificate& found) {
-  fetcher_.stop(found.hub);
+  // Anyone can forge a response, so a bad one only delays the next request.
+  fetcher_.pause(found.hub, now + kEndpointTimeout);
   const auto hub = TrustStore(options_.token.network).inspect(found.chain, wall(now));
   const auto& pinned = options_.via[found.hub].key;
   if (!hub) {
@@ -79,12 +80,15 @@ void Joiner::handle_certificate(Instant now, PathId path, const Endpoint& from,
   } else if (pinned && *pinned != hub->session_key) {
     refusals_[found.hub] = "the hub has a different key";
   } else {
+    fetcher_.stop(found.hub);
+    refusals_.erase(found.hub);
     add_hub(hub->session_key, path, from);
   }
   end_if_all_rejected();
 }
 
-// A hub that is already known may have moved, so it gains the endpoint.
+// A hub that is already known may have moved, so it gains the endpoint. Any other may have been
+// revoked before the token was created, so it comes after those that the token lists.
 void Joiner::add_hub(const crypto::SessionPublic& key, PathId path, const Endpoint& at) {
   Attempt* known = nullptr;
   for (auto& [peer, attempt] : attempts_) {
@@ -95,16 +99,17 @@ void Joiner::add_hub(const crypto::SessionPublic& key, PathId path, const Endpoi
     return;
   }
   Attempt attempt;
-  if (const auto queued = std::ranges::find(next_hubs_, key, &Attempt::key);
-      queued != next_hubs_.end()) {
-    attempt = std::move(*queued);
-    next_hubs_.erase(queued);
-    std::erase(attempt.endpoints, at);
-  }
+  const auto queued = std::ranges::find(next_hubs_, key, &Attempt::key);
+  const bool is_queued = queued != next_hubs_.end();
+  if (is_queued) attempt = std::move(*queued);
   attempt.key = key;
   attempt.path = path;
+  std::erase(attempt.endpoints, at);
   attempt.endpoints.insert(attempt.endpoints.begin(), at);
-  next_hubs_.push_front(std::move(attempt));
+  if (is_queued)
+    *queued = std::move(attempt);
+  else
+    next_hubs_.push_back(std::move(attempt));
 }
 
 void Joiner::try_next_hub(Instant now) {
@@ -184,9 +189,13 @@ void Joiner::handle_frames(Instant now, wireguard::PeerHandle peer, ConstBytes p
 // The responding hub comes first. The token or its certificate vouches for it, and the records for
 // the others.
 std::vector<wire::HubEntry> Joiner::hub_entries(const Attempt& responder,
-                                                const records::Authority& authority) {
-  std::vector<wire::HubEntry> out{
-      {responder.key, "", {responder.endpoints[responder.endpoint].text()}}};
+                                                const records::Authority& authority) const {
+  const Endpoint& used = responder.endpoints[responder.endpoint];
+  const auto has_used = [&](const auto& endpoints) {
+    return std::ranges::count(endpoints, used) > 0;
+  };
+  const bool is_via = std::ranges::none_of(options_.endpoints, has_used);
+  std::vector<wire::HubEntry> out{{responder.key, "", {used.text()}}};
   for (const records::RecordPtr& record : authority.all<records::HubInfo>()) {
     const auto& info = record->as<records::HubInfo>();
     wire::HubEntry entry{
@@ -195,8 +204,12 @@ std::vector<wire::HubEntry> Joiner::hub_entries(const Attempt& responder,
     if (std::ranges::any_of(info.hosts,
                             [](const std::string& host) { return !Endpoint::parse(host); }))
       entry.endpoints = info.hosts;
-    if (!entry.endpoints.empty())
-      (info.session == out.front().session ? out.front() : out.emplace_back()) = std::move(entry);
+    if (entry.endpoints.empty()) continue;
+    const bool is_responder = info.session == responder.key;
+    // The address from Options::via may be the only one that this node can reach.
+    if (is_responder && is_via && std::ranges::count(info.endpoints, used) == 0)
+      entry.endpoints.insert(entry.endpoints.begin(), used.text());
+    (is_responder ? out.front() : out.emplace_back()) = std::move(entry);
   }
   return out;
 }
@@ -267,6 +280,7 @@ void Joiner::handle_timeout(Instant now) {
     await_certificates_until_.reset();
     end_if_all_rejected();
   }
+  fetcher_.handle_timeout(now);
   if (next_hub_at_ <= now && !outcome_) try_next_hub(now);
   for (auto& [peer, attempt] : attempts_) {
     if (attempt.established || now < attempt.retry_at) continue;

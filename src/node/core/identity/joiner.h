@@ -8,7 +8,7 @@
 // wins.
 //
 // The token does not know the key of a hub in Options::via. That hub first presents its
-// certificate, which must belong to the token's network, and is then the next to be tried.
+// certificate, which must belong to the token's network, and is tried after the token's hubs.
 #pragma once
 #include <deque>
 #include <map>
@@ -96,8 +96,8 @@ class Joiner {
   void handle_joined(Instant now, Attempt& attempt, const wire::Joined& joined);
   void handle_rejected(Instant now, Attempt& attempt, const wire::Rejected& rejected);
   void queue_join(Attempt& attempt);
-  static std::vector<wire::HubEntry> hub_entries(const Attempt& responder,
-                                                 const records::Authority& authority);
+  std::vector<wire::HubEntry> hub_entries(const Attempt& responder,
+                                          const records::Authority& authority) const;
   void fail(Attempt& attempt, Rejection rejection);
   void end_if_all_rejected();
 
