@@ -18,9 +18,11 @@ struct Range {
 
 Fail<std::string> incompatible(const MemberVersion& entry, std::string_view what,
                                std::uint8_t current, const Range& common) {
+  const std::string conflict = common.min <= common.max ? "the cluster requires " + common.text()
+                                                        : "the members have no version in common";
   return Fail("member \"" + std::string(entry.name) + "\" uses " + std::string(what) + " " +
-              std::to_string(current) + " (supports " + format_ranges(entry.vsn) +
-              "), but the cluster requires " + common.text());
+              std::to_string(current) + " (supports " + format_ranges(entry.vsn) + "), but " +
+              conflict);
 }
 
 }  // namespace
