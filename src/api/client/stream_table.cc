@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "io/clock.h"
-
 namespace ginnel::api {
 namespace {
 
@@ -145,7 +143,7 @@ void StreamTable::record_caller(const State& stream) {
 void StreamTable::release_caller(const State& stream) {
   constexpr Nanoseconds kCallerLinger = 5s;
   if (stream.address.empty()) return;
-  const Instant now = io::now();
+  const Instant now = executor_->now();
   Caller& caller = callers_.at(stream.address);
   --caller.streams;
   caller.expiry = now + kCallerLinger;
@@ -157,7 +155,7 @@ void StreamTable::release_caller(const State& stream) {
 std::optional<PeerIdentity> StreamTable::caller_at(const std::string& address) const {
   const Guard lock(mutex_);
   const auto it = callers_.find(address);
-  if (it == callers_.end() || !it->second.is_current(io::now())) return std::nullopt;
+  if (it == callers_.end() || !it->second.is_current(executor_->now())) return std::nullopt;
   return it->second.identity;
 }
 
