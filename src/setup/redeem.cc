@@ -255,8 +255,7 @@ Result<RedeemResult, Error> redeem_through(const RedeemRequest& request, io::Udp
     return Fail(Error{Errc::kCancelled, "join: the call was canceled", ""});
   if (joiner.last_rejection()) return Fail(rejection_error(*joiner.last_rejection()));
   Error unreachable{Errc::kHubUnreachable, "join: no hub responded at " + resolved.text(),
-                    "check that the hub is running and reachable over UDP or TCP, or name another "
-                    "with --via"};
+                    "check that the hub is running and reachable over UDP or TCP"};
   tcp_fallback::append_dial_failure(dialer.failure(), unreachable);
   for (const auto& [index, reason] : joiner.refusals())
     unreachable.text += "; refused " + host_and_port(request.via[index]) + ": " + reason;
