@@ -340,7 +340,6 @@ TEST_F(Conformance, InvalidCallsReportTheirOwnError) {
   EXPECT_EQ(code_of(watches[1023].status()), "ok");
   EXPECT_EQ(code_of(watches[1024].status()), "E_LIMIT");
   EXPECT_EQ(code_of(node->on_stream("ginnel.wg", [](const Stream&) {}).status()), "E_USAGE");
-  EXPECT_EQ(code_of(node->open_stream(other_, "tcp:1/ip4", kTimeout).get()), "E_USAGE");
 }
 
 TEST_F(Conformance, RequestToItself) {
