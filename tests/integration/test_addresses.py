@@ -165,7 +165,8 @@ def public_check(hub):
 
 def assert_punches(source, target):
     source.cli("wait", "--peer", target.name, "--timeout", "15")
-    assert wait_until(lambda: "punched" in source.cli("ping", target.name, "-c", "3", "-i", "0.2", check=False), 30)
+    assert wait_until(lambda: "punched" in source.cli("ping", target.name, "-c", "3", "-i", "0.2", check=False), 30), \
+        source.cli("why", target.name, check=False)
     assert_pings(source, target.addresses[0])
 
 
