@@ -255,6 +255,9 @@ constexpr CodeEntry kCodes[] = {
      "The system limit on socket receive buffers is low, so packet bursts may be dropped. `ginnel "
      "doctor --fix` raises net.core.rmem_max and wmem_max until reboot. Use /etc/sysctl.d to make "
      "it permanent."},
+    {HealthCode::kNoBbr, "E_NO_BBR", Severity::kWarning,
+     "The kernel refuses the congestion control BBR, so the TCP fallback is slow on a lossy link. "
+     "Run `modprobe tcp_bbr`, and list that module in /etc/modules-load.d."},
     {HealthCode::kHostsReadOnly, "E_HOSTS_READ_ONLY", Severity::kWarning,
      "Without systemd-resolved, peer names are published in /etc/hosts, which is not writable. "
      "Make it writable, or set dns.names = \"off\" and use addresses."},

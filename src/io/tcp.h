@@ -43,6 +43,8 @@ class TcpStream {
   IoResult write(ConstBytes bytes);
   // Sets TCP_NOTSENT_LOWAT, where it exists, or the send buffer of a Unix socket.
   void limit_unsent(std::size_t bytes);
+  // Selects the congestion control BBR. Returns false, and changes nothing, if the kernel refuses.
+  bool use_bbr();
   // The connection fails if data stays unacknowledged this long.
   void set_user_timeout(Nanoseconds timeout);
   // Probes an idle connection, which fails after `timeout` of silence. Returns false unless this is

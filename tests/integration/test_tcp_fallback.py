@@ -171,6 +171,26 @@ def test_direct_tcp(ginnel, megabytes):
         print(f"  the connection is cut: a pause of {pings.longest_pause(before):.2f} s")
 
 
+def test_connections_use_bbr(ginnel):
+    """Both ends override the host's default, unless the kernel has no BBR."""
+    expected = "bbr"
+    with socket.socket() as probe:
+        try:
+            probe.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"bbr")
+        except OSError:
+            expected = "reno"
+    with tcp_lab(ginnel, "udpblocked") as lab:
+        ends = [lab.hub, *lab.nodes]
+        for end in ends:
+            end.ns.sysctl({"net/ipv4/tcp_congestion_control": "reno"})
+        lab.hub.kill()  # a listener keeps the default that it has started with
+        lab.hub.up()
+        wait_for_path(*lab.join(), lab.hub, "direct-tcp")
+        for end in ends:
+            assert set(re.findall(r"\b(bbr|reno) ", end.ns.run("ss", "-tinH", "state", "established"))) == {expected}
+        assert ("refuses BBR" in lab.nodes[0].cli("doctor", check=False)) == (expected != "bbr")
+
+
 def check_throttled(ginnel, kinds, *flags):
     """TCP takes over when UDP is policed to 5% of the link rate."""
     with tcp_lab(ginnel, *kinds) as lab:

@@ -198,6 +198,20 @@ Check check_buffers(const HostFacts& host) {
                           std::to_string(io::kSocketBufferBytes));
 }
 
+// Most nodes never use the TCP fallback, so only those that need it get a warning.
+Check check_bbr(const HostFacts& host, const NodeFacts& node, const Survey& survey) {
+  constexpr auto kCode = HealthCode::kNoBbr;
+  if (!node.config.link.tcp) return ok(kCode, "the TCP fallback is disabled");
+  if (host.allows_bbr) return ok(kCode, "the TCP fallback can use BBR");
+  const std::string text = "the kernel refuses BBR, so the TCP fallback is slow on a lossy link";
+  const auto has_udp = [](const SurveyedHub& hub) { return hub.result.rtt.has_value(); };
+  const bool needs_tcp = std::ranges::none_of(survey.hubs, has_udp) &&
+                         std::ranges::any_of(survey.hubs, &SurveyedHub::is_reachable_by_tcp);
+  const bool serves_tcp = node.config.hub && !node.config.hub->tcp.empty();
+  if (!needs_tcp && !serves_tcp) return ok(kCode, text + "; see `ginnel help E_NO_BBR`");
+  return failed_check(kCode, text, "modprobe tcp_bbr, and list it in /etc/modules-load.d");
+}
+
 Check check_port(const NodeFacts& node, const Daemon& daemon,
                  const std::optional<Error>& bind_error) {
   constexpr auto kCode = Errc::kPortBusy;

@@ -35,6 +35,7 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
 Check check_reverse_path(const HostFacts& host);
 Check check_forwarding(const NodeFacts& node, const Daemon& daemon);
 Check check_buffers(const HostFacts& host);
+Check check_bbr(const HostFacts& host, const NodeFacts& node, const Survey& survey);
 // `bind_error` is the result of test-binding the node's port; nullopt if it is free or held by the
 // daemon.
 Check check_port(const NodeFacts& node, const Daemon& daemon,

@@ -178,6 +178,18 @@ TEST(CheckState, WarnsIfRmemMaxIsBelow4MiB) {
   EXPECT_THAT(check.text, HasSubstr("208 KiB"));
   EXPECT_THAT(check.fix, HasSubstr("net.core.rmem_max=8388608"));
 }
+TEST(CheckState, MissingBbrIsAWarningOnlyWhereTcpIsExpected) {
+  HostFacts host = healthy_host();
+  NodeFacts node = healthy_node();
+  host.allows_bbr = false;
+  EXPECT_EQ(check_bbr(host, node, {}).severity, Severity::kOk);
+  EXPECT_THAT(check_bbr(host, node, {}).text, HasSubstr("refuses BBR"));
+  node.config.hub = config::Config::Hub{};
+  node.config.hub->tcp.emplace_back();
+  EXPECT_THAT(check_bbr(host, node, {}).fix, HasSubstr("modprobe tcp_bbr"));
+  host.allows_bbr = true;
+  EXPECT_EQ(check_bbr(host, node, {}).severity, Severity::kOk);
+}
 TEST(CheckState, BusyPortIsErrorOnlyIfFixed) {
   NodeFacts node = healthy_node();
   const Error busy{Errc::kPortBusy, "port 7700 is in use by nc (pid 7)", "stop it"};

@@ -133,6 +133,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_reverse_path(host),
                 check_forwarding(node, daemon),
                 check_buffers(host),
+                check_bbr(host, node, survey),
                 check_port(node, daemon, bind_error),
                 check_hosts_file(host, node, daemon),
                 check_leftovers(),

@@ -13,6 +13,7 @@
 #include "io/linux/privileges.h"
 #include "io/linux/tun.h"
 #include "io/system_error.h"
+#include "io/tcp.h"
 #include "runtime/engine/uplinks.h"
 
 namespace ginnel::diagnostics {
@@ -81,6 +82,8 @@ HostFacts read_host_facts(const HostFactsOptions& options) {
     if (!tun) out.tun_error = tun.error();
   }
   out.rmem_max = read_rmem_max();
+  out.allows_bbr =
+      io::TcpStream(io::Fd(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)), {}).use_bbr();
   if (auto network = runtime::read_host_network()) out.network = *std::move(network);
   read_filters(out);
   if (out.network) out.asymmetric_uplinks = find_asymmetric_uplinks(*out.network);

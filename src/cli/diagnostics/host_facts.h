@@ -26,6 +26,7 @@ struct HostFacts {
   std::optional<runtime::HostNetwork> network;
   // Uplinks whose IPv4 source address the kernel routes through another interface.
   std::vector<std::string> asymmetric_uplinks{};
+  bool allows_bbr = true;  // for this process's TCP sockets
 };
 
 struct HostFactsOptions {

@@ -120,6 +120,11 @@ void TcpStream::limit_received(std::size_t bytes) {
   set_option(fd(), SOL_SOCKET, SO_RCVBUF, static_cast<int>(bytes));
 }
 
+bool TcpStream::use_bbr() {
+  constexpr std::string_view kName = "bbr";
+  return ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_CONGESTION, kName.data(), kName.size()) == 0;
+}
+
 void TcpStream::limit_unsent(std::size_t bytes) {
   // A Unix socket has no data in flight, so its send buffer is the limit. The kernel doubles it.
   if (!set_option(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes)) &&

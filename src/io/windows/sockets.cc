@@ -137,6 +137,9 @@ void TcpStream::set_user_timeout(Nanoseconds timeout) {
   set_option(fd(), IPPROTO_TCP, kMaxRetransmitTime, static_cast<int>(seconds));
 }
 
+// Windows has no such option for a single socket.
+bool TcpStream::use_bbr() { return false; }
+
 // Windows sizes the send buffer to the path by itself. Setting SO_SNDBUF would turn that off.
 void TcpStream::limit_unsent(std::size_t) {}
 

@@ -18,6 +18,8 @@ Connection::Connection(MaybeTlsStream stream)
   tcp().limit_unsent(kUnsentBytes);
   tcp().set_user_timeout(kUserTimeout);
   tcp().reset_on_close();
+  // Link repair does not run over TCP, and CUBIC takes every random loss for congestion.
+  tcp().use_bbr();
 }
 
 void Connection::refill_output(Instant now) {
