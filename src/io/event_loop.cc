@@ -15,6 +15,10 @@ namespace {
 // A monitor that polls once a minute sees every long turn.
 constexpr Nanoseconds kTurnWindow = std::chrono::minutes(1);
 
+// The loop whose run() this thread is in. Nobody else polls that loop's descriptor, so it need not
+// become readable for each piece of work, nor stay unreadable without any.
+thread_local const EventLoop* running_loop = nullptr;
+
 std::uint64_t make_event_tag(int fd, std::uint32_t generation) {
   return std::uint64_t{generation} << 32 | static_cast<std::uint32_t>(fd);
 }
@@ -96,7 +100,7 @@ bool EventLoop::post(Task task) {
     if (posted_.size() >= kPostedMax) return false;
     posted_.push_back(std::move(task));
   }
-  wake();
+  notify(has_posted_to_itself_);
   return true;
 }
 
@@ -105,7 +109,17 @@ void EventLoop::post_unbounded(Task task) {
     const std::lock_guard lock(posted_mutex_);
     posted_.push_back(std::move(task));
   }
-  wake();
+  notify(has_posted_to_itself_);
+}
+
+void EventLoop::wake() { notify(has_woken_itself_); }
+
+void EventLoop::notify(bool& own_flag) {
+  if (running_loop == this) {
+    own_flag = true;
+  } else {
+    wakeup_.notify();
+  }
 }
 
 void EventLoop::stop() {
@@ -123,15 +137,18 @@ void EventLoop::close_on_fork(std::vector<int> extra_fds) {
 }
 
 void EventLoop::run(const Task& then) {
+  const EventLoop* const outer = std::exchange(running_loop, this);
   while (!stopped_.load()) {
     run_once();
     if (then) then();
   }
+  running_loop = outer;
   stopped_.store(false);
 }
 
 void EventLoop::run_once(std::optional<Nanoseconds> max_wait) {
   arm_timer();
+  if (std::exchange(has_woken_itself_, false) || has_posted_to_itself_) max_wait = 0ns;
   std::array<Poller::Event, Poller::kEventsMax> events;
   const auto ready_events = poller_->wait(events, max_wait);
   const Instant start = now();
@@ -159,6 +176,8 @@ Nanoseconds EventLoop::longest_turn() const {
 void EventLoop::arm_timer() {
   const std::optional<Instant> next = deadlines_.next();
   if (next == armed_) return;
+  // Most deadlines are postponed many times, so one needless wakeup costs less than rearming.
+  if (running_loop == this && armed_ && next > armed_) return;
   timer_->set(next);
   armed_ = next;
 }
@@ -189,6 +208,7 @@ void EventLoop::fire_alarms() {
 }
 
 void EventLoop::run_posted() {
+  has_posted_to_itself_ = false;
   std::vector<Task> tasks;
   {
     const std::lock_guard lock(posted_mutex_);

@@ -63,7 +63,7 @@ class EventLoop {
   // Like post(), but ignores the limit. For rare tasks that must not be dropped.
   void post_unbounded(Task task);
   void stop();
-  void wake() const { wakeup_.notify(); }
+  void wake();
 
   // In children forked after this call, closes all watched descriptors and `extra_fds` and makes
   // run() return. The child must not destroy the loop, because its descriptor numbers may have been
@@ -99,6 +99,7 @@ class EventLoop {
   void dispatch(std::uint64_t tag, Ready ready);
   void fire_alarms();
   void run_posted();
+  void notify(bool& own_flag);
   void record_turn(Instant start, Instant end);
 
   std::unique_ptr<Timer> timer_;
@@ -110,6 +111,8 @@ class EventLoop {
   DeadlineQueue<Alarm> deadlines_;
   std::uint64_t next_alarm_ = 1;
   std::optional<Instant> armed_;  // current deadline of timer_
+  // Set instead of `wakeup_` by the thread that is in run().
+  bool has_woken_itself_ = false, has_posted_to_itself_ = false;
   Task after_iteration_;
   Instant turn_window_end_;
   Nanoseconds longest_turn_{}, previous_longest_turn_{};  // in this window and the one before

@@ -173,6 +173,27 @@ TEST(EventLoop, RunReturnsIfAlreadyStopped) {
   loop->run();
 }
 
+TEST(EventLoop, RunningLoopServesItselfWithoutItsDescriptor) {
+  const auto loop = make_loop();
+  int turns = 0;
+  loop->post([&] { loop->post([&] { loop->wake(); }); });
+  loop->run([&] {
+    EXPECT_FALSE(wait_readable(loop->fd(), 0ns));
+    if (++turns == 3) loop->stop();
+  });
+}
+
+TEST(EventLoop, PostponedAlarmFiresAtItsLastDeadline) {
+  const auto loop = make_loop();
+  const Instant deadline = now() + 30ms;
+  const Alarm alarm = loop->add_alarm([&] { loop->stop(); });
+  loop->set(alarm, now() + 10ms);
+  loop->arm_timer();
+  loop->set(alarm, deadline);
+  loop->run();
+  EXPECT_GE(now(), deadline);
+}
+
 TEST(EventLoop, FdBecomesReadableAtDeadline) {
   const auto loop = make_loop();
   const auto is_readable = [&](int milliseconds) {

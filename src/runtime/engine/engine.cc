@@ -324,6 +324,7 @@ void Engine::receive(io::UdpSocket& socket, PathId path) {
     const auto received = socket.receive(batch_);
     if (received.empty()) return;
     deliver_to_core(path, received);
+    if (received.size() == 1) return;  // a lone packet is seldom followed by another
   }
 }
 
