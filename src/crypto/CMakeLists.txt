@@ -17,7 +17,7 @@ if(GINNEL_FUZZ)
 endif()
 
 ginnel_module(crypto
-  SOURCES aead.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc libraries.cc
+  SOURCES aead.cc aes_gcm.cc argon2.cc base64.cc dh.cc hash.cc ipsec_mb.cc libraries.cc
     sha256.cc sign.cc siphash.cc
   DEPS ginnel_base OpenSSL::Crypto PkgConfig::GINNEL_SODIUM
   TESTS aead_test.cc aes_gcm_test.cc argon2_test.cc base64_test.cc dh_test.cc

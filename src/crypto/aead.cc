@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/writer.h"
+#include "crypto/ipsec_mb.h"
 #include "crypto/libraries.h"
 
 namespace ginnel::crypto {
@@ -118,13 +119,14 @@ Aead::Context& Aead::context() {
 
 std::size_t Aead::seal(std::uint64_t counter, ConstBytes aad, ConstBytes plaintext, Bytes out) {
   GINNEL_ASSERT(out.size() >= plaintext.size() + kTagBytes);
+  const auto nonce = make_nonce(counter);
   if (use_sodium(counter, aad)) {
     detail::init_sodium();
-    const auto nonce = make_nonce(counter);
     crypto_aead_chacha20poly1305_ietf_encrypt(raw(out), nullptr, raw(plaintext), plaintext.size(),
                                               raw(aad), aad.size(), nullptr, raw(ConstBytes(nonce)),
                                               key_.raw());
-  } else {
+  } else if (!detail::ipsec_mb_aead(detail::Direction::kSeal, key_, nonce, plaintext, out,
+                                    out.subspan(plaintext.size(), kTagBytes))) {
     context().seal(counter, plaintext, out);
   }
   return plaintext.size() + kTagBytes;
@@ -134,10 +136,17 @@ bool Aead::open(std::uint64_t counter, ConstBytes aad, ConstBytes sealed, Bytes 
   if (sealed.size() < kTagBytes) return false;
   const ConstBytes ciphertext = sealed.first(sealed.size() - kTagBytes);
   GINNEL_ASSERT(out.size() >= ciphertext.size());
-  if (!use_sodium(counter, aad))
-    return context().open(counter, ciphertext, sealed.last(kTagBytes), out);
-  detail::init_sodium();
   const auto nonce = make_nonce(counter);
+  if (!use_sodium(counter, aad)) {
+    const ConstBytes tag = sealed.last(kTagBytes);
+    std::array<std::byte, kTagBytes> expected;
+    if (!detail::ipsec_mb_aead(detail::Direction::kOpen, key_, nonce, ciphertext, out, expected))
+      return context().open(counter, ciphertext, tag, out);
+    if (crypto_verify_16(raw(ConstBytes(expected)), raw(tag)) == 0) return true;
+    sodium_memzero(out.data(), ciphertext.size());  // which would reveal the key stream
+    return false;
+  }
+  detail::init_sodium();
   return crypto_aead_chacha20poly1305_ietf_decrypt(raw(out), nullptr, nullptr, raw(sealed),
                                                    sealed.size(), raw(aad), aad.size(),
                                                    raw(ConstBytes(nonce)), key_.raw()) == 0;

@@ -2,7 +2,8 @@
 //
 // libsodium, which needs no context, handles the first messages under a key and those with
 // associated data. libcrypto handles the rest: it is faster, but needs about 1 KiB of contexts,
-// allocated on first use. A mostly idle session therefore stores only its key.
+// allocated on first use. A mostly idle session therefore stores only its key. Where it is
+// installed, intel-ipsec-mb takes the place of libcrypto.
 //
 // Not thread-safe. Never seal twice with the same (key, counter) pair.
 #pragma once

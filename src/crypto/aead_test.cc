@@ -4,6 +4,7 @@
 #include <sodium/crypto_aead_chacha20poly1305.h>
 
 #include "base/writer.h"
+#include "crypto/ipsec_mb.h"
 #include "crypto/testing/allocations.h"
 
 namespace ginnel::crypto {
@@ -70,7 +71,15 @@ TEST(Aead, RejectsTruncation) {
   }
 }
 
-TEST(Aead, LibcryptoBackendMatchesLibsodiumAtEverySize) {
+// The parameter enables intel-ipsec-mb. If it is not installed, both cases test libcrypto.
+class AeadBackend : public ::testing::TestWithParam<bool> {
+ protected:
+  ~AeadBackend() override { detail::enable_ipsec_mb(true); }
+  const bool uses_ipsec_mb_ = detail::enable_ipsec_mb(GetParam());
+};
+INSTANTIATE_TEST_SUITE_P(IpsecMb, AeadBackend, ::testing::Bool());
+
+TEST_P(AeadBackend, MatchesLibsodiumAtEverySize) {
   const SymmetricKey key = test_key();
   Aead aead(key);
   Rng rng = Rng::from_seed(1);
@@ -94,7 +103,7 @@ TEST(Aead, LibcryptoBackendMatchesLibsodiumAtEverySize) {
   }
 }
 
-TEST(Aead, LibcryptoBackendRejectsTampering) {
+TEST_P(AeadBackend, RejectsTampering) {
   Aead aead(test_key());
   ByteVector sealed(1600 + kTagBytes), out(1600);
   aead.seal(kSodiumInitialMessages, {}, out, sealed);
@@ -107,7 +116,7 @@ TEST(Aead, LibcryptoBackendRejectsTampering) {
   EXPECT_TRUE(aead.open(kSodiumInitialMessages, {}, sealed, out));
 }
 
-TEST(Aead, AllocatesContextLazilyAndOnce) {
+TEST_P(AeadBackend, AllocatesContextLazilyAndOnce) {
   Aead sealer(test_key());
   Aead opener(test_key());
   std::array<std::byte, 1420 + kTagBytes> buffer{};
@@ -122,7 +131,7 @@ TEST(Aead, AllocatesContextLazilyAndOnce) {
     return ginnel::testing::allocations() - before;
   };
   EXPECT_EQ(count_allocations(1420, kSodiumInitialMessages), 0u);
-  EXPECT_GT(count_allocations(1420, kSodiumInitialMessages + 1), 0u);
+  EXPECT_EQ(count_allocations(1420, kSodiumInitialMessages + 1) > 0, !uses_ipsec_mb_);
   EXPECT_EQ(count_allocations(1420, 20'000), 0u);
   const auto before = ginnel::testing::allocations();
   const ByteVector control(1000);
