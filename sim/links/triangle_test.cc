@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <set>
 
 #include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
@@ -9,6 +10,7 @@
 #include "node/reporting/status_view.h"
 #include "sim/links/tcp_flow.h"
 #include "sim/nodes/network.h"
+#include "sim/world/flow_policer.h"
 
 namespace ginnel::sim::links {
 namespace {
@@ -391,6 +393,7 @@ class TriangleTrials : public Triangle {
     }
   }
   int opened_ = 0, kept_ = 0;
+  FlowPolicer policer_;
 };
 INSTANTIATE_TEST_SUITE_P(Seeds, TriangleTrials, seeds(1));
 
@@ -401,6 +404,79 @@ TEST_P(TriangleTrials, FullPathCostsLittle) {
   EXPECT_EQ(opened_, 0);
   EXPECT_EQ(kept_, 0);
   EXPECT_LT(relayed_bytes_[alice_], tcp_->received_bytes() / 50);
+}
+
+// The direct path is policed, which is a reason for trials, and the relay is twice as wide.
+TEST_P(TriangleTrials, WiderRelayMustBeWorthItsCost) {
+  start({.delay = 15ms}, {.delay = 100ms, .rate_bits = 4'000'000, .queue_bytes = 200'000});
+  network_.node(alice_)->change_settings({.port_search = false});
+  network_.node(bob_)->change_settings({.port_search = false});
+  run(2s);
+  link(alice_, bob_).set_filter(std::bind_front(&FlowPolicer::admit, &policer_));
+  run(2s);
+  policer_.police_known_flows(2'000'000);
+  start_tcp();
+  EXPECT_EQ(run(60s), 0);
+  connect_relay(hub_, {.delay = 15ms, .rate_bits = 4'000'000, .queue_bytes = 60'000});
+  EXPECT_LE(time_to("hub"), 60);
+}
+
+// The provider's route for the flows that exist gets worse, in one direction.
+class TriangleBadRoute : public TriangleTrials {
+ protected:
+  void start_call() {
+    udp_per_step_ = 1;
+    start({.delay = 15ms}, {.delay = 200ms});
+    count_sockets();
+    link(alice_, bob_).set_filter([this](Instant, const Packet& packet) {
+      const std::pair flow(packet.source, packet.target);
+      if (!is_degraded_) old_flows_.insert(flow);
+      is_affected_ = is_degraded_ && (affects_all_ || old_flows_.contains(flow));
+      affected_ += is_affected_;
+      return !is_affected_ || !rng_.chance(bad_route_.loss);
+    });
+    link(alice_, bob_).set_model([this](Instant now, std::size_t) {
+      return now + (is_affected_ ? bad_route_.delay : 15ms);
+    });
+    run(10s);
+  }
+  void expect_escape(const LinkConfig& bad_route) {
+    start_call();
+    bad_route_ = bad_route;
+    is_degraded_ = true;
+    int seconds = 0;
+    for (; kept_ == 0 && seconds < 100; ++seconds) run(1s);
+    EXPECT_LE(record("to_fresh_port", seconds), 60);
+    EXPECT_LE(time_to(""), 30);
+    run(5s);
+    affected_ = 0;
+    EXPECT_EQ(run(30s), 0);
+    EXPECT_LT(affected_, 30) << "of 300 packets";
+    EXPECT_EQ(kept_, 1);
+  }
+
+  LinkConfig bad_route_;
+  Rng rng_ = world_.fork("route");
+  bool is_degraded_ = false, affects_all_ = false;
+  bool is_affected_ = false;  // the packet that is entering the link
+  std::set<std::pair<Endpoint, Endpoint>> old_flows_;
+  int affected_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleBadRoute, seeds(sweep_size(2, 12)));
+
+TEST_P(TriangleBadRoute, FreshPortEscapesLoss) { expect_escape({.delay = 15ms, .loss = 0.2}); }
+
+TEST_P(TriangleBadRoute, FreshPortEscapesDelay) { expect_escape({.delay = 415ms}); }
+
+TEST_P(TriangleBadRoute, LossOfAllFlowsCausesFewTrialsAndNoMove) {
+  start_call();
+  bad_route_ = {.delay = 15ms, .loss = 0.2};
+  is_degraded_ = affects_all_ = true;
+  run(200s);
+  EXPECT_GT(opened_, 0);
+  EXPECT_LE(opened_, 6)
+      << "three each for cost and, since loss resembles a policer, for throughput";
+  EXPECT_EQ(kept_, 0);
 }
 
 // https://github.com/xtaci/kcptun/issues/404

@@ -349,7 +349,10 @@ class PathAgent {
   // agent_trial.cc
   void detect_policer(Instant now, Nanoseconds rtt);
   TrialReason trial_reason(Instant now) const;
+  bool may_change_port() const;
   bool is_fresh_port_due(Instant now) const;
+  void try_cheaper_port(Instant now);
+  bool is_worth_moving(Instant now, const ProbedPath& other, double gain) const;
   void request_trial(const SelectedPath& route, TrialPlan plan);
   bool verify_capacity(Instant now, const SelectedPath& route);
   void try_alternatives(Instant now, const Options& all);
@@ -418,7 +421,7 @@ class PathAgent {
   Instant unsaturated_at_;  // when the active path last had spare capacity
   Instant ramping_until_;   // the winner of a trial is kept until then
   std::optional<PendingTrial> trial_;
-  TrialBackoff port_backoff_, tcp_backoff_;
+  TrialBackoff port_backoff_, cost_backoff_, tcp_backoff_;
   // What is known about the selected path. A move resets it.
   struct Observations {
     bool has_carried_traffic = false;

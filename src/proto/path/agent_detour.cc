@@ -179,7 +179,8 @@ void PathAgent::compare_paths(Instant now) {
   const std::uint64_t bytes = total_bytes(traffic_);
   const auto recent = static_cast<double>(bytes - std::exchange(compared_bytes_, bytes));
   const bool has_choice = detour_ || relays_.size() + has_direct_path() > 1;
-  if (!has_choice && recent < PathMonitor::kLightLoad * to_seconds(kContenderInterval)) return;
+  const bool is_busy = recent >= PathMonitor::kLightLoad * to_seconds(kContenderInterval);
+  if (!has_choice && !is_busy) return;
   const Options all = detour_options(now);
   const Policy policy{.over_rank = joint_preference() == Preference::kFastest ? kFastestMargins
                                                                               : kAutoMargins};
@@ -197,6 +198,8 @@ void PathAgent::compare_paths(Instant now) {
     set_detour(now, next == kSocket ? std::nullopt : std::optional(next), verdict);
   for (std::size_t i = 0; i < all.routes.size(); ++i)
     measure_if_due(now, all.routes[i], judge(all.options[i], all.options[index], policy));
+  // A trial would delay a decision that is still open.
+  if (is_busy && verdict != Verdict::kMeasuring) try_cheaper_port(now);
   try_alternatives(now, all);
 }
 

@@ -48,7 +48,7 @@ void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
     early_interval /= 2;
   }
   early_at = now + early_interval;
-  if (plan.goal == TrialPlan::Goal::kTcp) {
+  if (plan.goal == TrialPlan::Goal::kTcp || plan.goal == TrialPlan::Goal::kCost) {
     routine_interval = std::clamp(3 * routine_interval, kFreshPortIntervalMin, kTrialIntervalMax);
   } else if (plan.is_fresh_port || result.trains > 1) {
     const Nanoseconds min =
@@ -64,9 +64,13 @@ void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
   routine_at = now + routine_interval;
 }
 
-bool PathAgent::is_fresh_port_due(Instant now) const {
+bool PathAgent::may_change_port() const {
   if (!config_.punch || !config_.search || is_peer_search_disabled_) return false;
-  if (!has_direct_path() || selected_->kind == PathKind::kLan) return false;
+  return has_direct_path() && selected_->kind != PathKind::kLan;
+}
+
+bool PathAgent::is_fresh_port_due(Instant now) const {
+  if (!may_change_port()) return false;
   return port_backoff_.is_due(now, meter_.delivered() < kThrottledRatio * peak_since_port_trial_);
 }
 
@@ -121,6 +125,33 @@ bool PathAgent::verify_capacity(Instant now, const SelectedPath& route) {
   return false;
 }
 
+// A provider spreads flows over its routes by their ports. If the direct path costs much more than
+// it would at its lowest RTT and without loss, another port may get a better route.
+void PathAgent::try_cheaper_port(Instant now) {
+  if (trial_ || !may_change_port() || !cost_backoff_.is_due(now, false)) return;
+  // Sparse traffic would not repay the checks. A minor session probably sees the queue of the
+  // node's other traffic, and so do all the others.
+  if (share_.is_sparse(now) || share_.is_minor(now)) return;
+  const PathMonitor& monitor = find_path(*selected_)->monitor;
+  const auto quality = monitor.estimate(now).quality;
+  if (!quality) return;
+  const Nanoseconds cost = path_cost(quality->rtt, quality->loss_low());
+  if (!kFreshPortMargin.is_met(*monitor.lowest_rtt(), cost)) return;
+  const TrialPlan plan{.goal = TrialPlan::Goal::kCost, .is_fresh_port = true};
+  // A transfer that seems throttled gains more from the trials of throughput, so they go first.
+  if (cost_backoff_.routine_interval == 0s && trial_reason(now) == TrialReason::kThrottled &&
+      meter_.delivered() >= kTcpTrialRateMin)
+    return cost_backoff_.extend(now, plan, {});
+  if (affords_trial(config_.measurement_budget, plan.goal)) request_trial(*selected_, plan);
+}
+
+bool PathAgent::is_worth_moving(Instant now, const ProbedPath& other, double gain) const {
+  const auto ours = active_path()->monitor.estimate(now).quality;
+  const auto theirs = other.monitor.estimate(now).quality;
+  return ours && theirs &&
+         is_worth_cost(gain, path_cost(ours->rtt, ours->loss_low()), theirs->cost());
+}
+
 void PathAgent::try_alternatives(Instant now, const Options& all) {
   const double rate = meter_.delivered();
   peak_since_port_trial_ = std::max(peak_since_port_trial_, rate);
@@ -141,6 +172,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
     if (route.path == active_->path || option.health != Health::kAlive) continue;
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
+    if (relay && !is_worth_moving(now, *relay, Trial::kLongTrainGain)) continue;
     if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
@@ -168,6 +200,10 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   if (plan.goal == TrialPlan::Goal::kTcp) return tcp_backoff_.extend(now, plan, result);
   ProbedPath* const tried = find_path(route);
   if (!tried) return;
+  if (plan.goal == TrialPlan::Goal::kCost) {
+    if (result.is_better) tried->monitor.reset_loss();
+    return cost_backoff_.extend(now, plan, result);
+  }
   Survey& survey = surveys_[route.path];
   (plan.is_fresh_port ? port_backoff_ : survey.backoff).extend(now, plan, result);
   // Long trains make congestion control yield, and that drop must not call for further trials.
@@ -196,6 +232,7 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   tried->monitor.set_capacity(now, is_lower_bound ? std::max(known, *result.rate) : *result.rate);
   // If the traffic has moved during the trial, the winner has beaten a path that is not in use.
   if (!result.is_better || !active_ || active_->path != trial->compared_with) return;
+  if (route.path != kSocket && !is_worth_moving(now, *tried, *result.rate / plan.rate)) return;
   unsaturated_at_ = now;
   ramping_until_ = now + kRampUpTime;
   explanation_.record(Verdict::kMoreCapacity);

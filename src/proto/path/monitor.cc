@@ -59,6 +59,7 @@ std::optional<PathMonitor::Sample> PathMonitor::on_response(Instant now, std::ui
   probe->rtt = out.rtt;
   probe->is_late = rtt_ && out.rtt > at_least_3_rtt(kTimeout);
   add_rtt(out.rtt);
+  lowest_rtt_ = std::min(out.rtt, lowest_rtt_.value_or(out.rtt));
   (out.padded_bytes > 0 ? unanswered_data_probes_ : unanswered_) = 0;
   if (out.padded_bytes == 0) attribute(now, static_cast<std::size_t>(probe - sent.begin()), load);
   return out;

@@ -75,6 +75,7 @@ class PathMonitor {
   // --- results
   // The smoothed RTT (RFC 6298 section 2) and the loss that packets see, our own queue included.
   std::optional<Nanoseconds> rtt() const { return rtt_; }
+  std::optional<Nanoseconds> lowest_rtt() const { return lowest_rtt_; }  // of all probes so far
   std::optional<double> loss(Instant now) const;  // nullopt with too few probes
   Estimate estimate(Instant now, Nanoseconds timeout = kTimeout) const;
 
@@ -101,7 +102,7 @@ class PathMonitor {
 
   std::vector<SentProbe> probes_, padded_probes_;  // oldest first
   std::optional<Instant> last_probe_, last_received_, awaiting_reply_since_;
-  std::optional<Nanoseconds> rtt_;
+  std::optional<Nanoseconds> rtt_, lowest_rtt_;
   std::optional<Quality> quality_;
   TrustedLoad trusted_load_;
   double peak_rate_ = 0, capacity_ = kUnlimitedRate;

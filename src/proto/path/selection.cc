@@ -36,7 +36,9 @@ Verdict judge_preferred(const Option& other, const Option& current, const Policy
   const Quality &ours = *current.quality, &theirs = *other.quality;
   if (count_wins(ours, ours.loss_low(), theirs, theirs.loss(), policy.over_rank->to_continue) > 0)
     return Verdict::kStillBetter;
-  if (carries_less(other, current)) return Verdict::kCarriesLess;
+  if (carries_less(other, current) && is_worth_cost(current.rate / other.capacity, theirs.cost(),
+                                                    path_cost(ours.rtt, ours.loss_low())))
+    return Verdict::kCarriesLess;
   if (other.is_held) return Verdict::kHeldDown;
   const bool is_proven = !other.is_settling && is_measured(other, kRecoverySamplesMin);
   return is_proven ? Verdict::kPreferredUp : Verdict::kMeasuring;
@@ -57,10 +59,7 @@ Verdict judge_cost(const Option& other, const Option& current, const Policy& pol
       is_measured(other, kChallengerSamplesMin) &&
       (ours.rtt_samples >= kIncumbentSamplesMin || current.has_queue || our_loss > kHeavyLoss);
   if (other.is_settling || (policy.needs_samples && !has_samples)) return Verdict::kMeasuring;
-  // Lower loss counts only as far as the confidence intervals are apart.
-  const double their_loss = std::clamp(our_loss, theirs.loss(), theirs.loss_high());
-  const bool wins = count_wins(theirs, their_loss, ours, our_loss, margin) == 2;
-  return wins ? Verdict::kLowerCost : Verdict::kMeasuring;
+  return is_cheaper(theirs, ours, margin) ? Verdict::kLowerCost : Verdict::kMeasuring;
 }
 
 bool precedes(const Option& a, const Option& b) {
@@ -74,6 +73,16 @@ bool precedes(const Option& a, const Option& b) {
 Nanoseconds path_cost(Nanoseconds rtt, double loss) {
   const double p = std::min(loss, 0.9);  // keeps the cost finite
   return rtt + std::chrono::duration_cast<Nanoseconds>((rtt + 1s) * (p / (1 - p)));
+}
+
+bool is_worth_cost(double gain, Nanoseconds cost, Nanoseconds other_cost) {
+  return other_cost - cost <= 100ms || gain * to_seconds(cost) >= to_seconds(other_cost);
+}
+
+bool is_cheaper(const Quality& theirs, const Quality& ours, Margin margin) {
+  // Lower loss counts only as far as the confidence intervals are apart.
+  const double their_loss = std::clamp(ours.loss_low(), theirs.loss(), theirs.loss_high());
+  return count_wins(theirs, their_loss, ours, ours.loss_low(), margin) == 2;
 }
 
 // The square root of a Poisson count has a standard deviation of about 1/2 (Bartlett, "The square

@@ -20,6 +20,10 @@ inline constexpr double kUnlimitedRate = std::numeric_limits<double>::infinity()
 // RTT plus one second (the initial RTO of RFC 6298) to detect. `loss` is per round trip, 0 to 1.
 Nanoseconds path_cost(Nanoseconds rtt, double loss);
 
+// Whether `gain` times the throughput is worth moving from a path of `cost` to one of `other_cost`.
+// Beyond 100 ms of added cost, the power (throughput over delay; Kleinrock, 1979) must not fall.
+bool is_worth_cost(double gain, Nanoseconds cost, Nanoseconds other_cost);
+
 // The delay and loss of a path without the queue that our own traffic builds on it.
 struct Quality {
   Nanoseconds rtt{};       // minimum of the recent samples
@@ -61,6 +65,12 @@ struct Margin {
     return lower <= higher * ratio && higher - lower >= gain;
   }
 };
+
+// What a fresh port must gain over the old one. A smaller change is usually a queue.
+inline constexpr Margin kFreshPortMargin{0.6, 50ms};
+
+// Whether `theirs` beats `ours` by the margin, at both the low and the high RTT.
+bool is_cheaper(const Quality& theirs, const Quality& ours, Margin margin);
 
 struct Policy {
   // The gap between the two margins is the hysteresis.

@@ -16,6 +16,7 @@ constexpr Nanoseconds kTrialRepeatInterval = 150ms;
 // Packets to an address that does not respond share their small budget with hole punching.
 constexpr Nanoseconds kReachRepeatInterval = 900ms;
 constexpr Nanoseconds kTrialStepTimeout = 2500ms, kOldPortTimeout = 1s;
+constexpr Nanoseconds kCheckInterval = 20ms, kCheckTimeout = 2s;
 // Filler displaces cross traffic, so a path that seems to have room may still lose by a wide
 // margin.
 constexpr double kHeadroomRatio = 1.15, kGainOverHeadroom = 1.4;
@@ -68,6 +69,7 @@ void Trial::handle_frame(Instant now, const TrialFrame& received) {
       return;
     case Step::kCheckReply:
       if (state_ == State::kCheckingOldPort) enter(now, State::kDone);
+      if (state_ == State::kComparingCosts) handle_check_reply(now, received.value);
       return;
     default: return;
   }
@@ -79,16 +81,49 @@ void Trial::handle_start(Instant now, std::uint32_t cookie) {
   if (state_ == State::kInviting) enter(now, State::kListening);
   if (state_ != State::kListening) return;
   result_.is_answered = true;
-  if (plan_.goal == Goal::kReach) return;
+  if (plan_.goal == Goal::kCost) deadline_ = now + kChecks * kCheckInterval + kCheckTimeout;
+  if (plan_.goal == Goal::kReach || plan_.goal == Goal::kCost) return;
   if (!plan_.is_sender || cookie == cookie_) start_train(now);
 }
 
 void Trial::handle_ready(Instant now, std::uint32_t cookie) {
   if (state_ != State::kStarting || std::exchange(result_.is_answered, true)) return;
   if (plan_.goal == Goal::kReach) return check_old_port(now);
+  if (plan_.goal == Goal::kCost) {
+    enter(now, State::kComparingCosts);
+    first_check_ = now;
+    deadline_ = now + kChecks * kCheckInterval + kCheckTimeout;
+    return;
+  }
   if (plan_.is_sender) return start_train(now);
   start(now);
   value_ = cookie;
+}
+
+// The ports alternate, so a queue or an outage that both share costs them the same.
+Trial::Output Trial::next_check(Instant now) {
+  const std::uint32_t check = value_++;
+  next_send_ = value_ < kChecks ? std::max(first_check_ + value_ * kCheckInterval, now) : deadline_;
+  return {check % 2 == 0 ? Via::kAlternative : Via::kDirect, frame(Step::kCheck, check)};
+}
+
+void Trial::handle_check_reply(Instant now, std::uint32_t check) {
+  if (check >= value_ || check_rtts_ms_[check] > 0) return;
+  const Nanoseconds rtt = now - (first_check_ + check * kCheckInterval);
+  check_rtts_ms_[check] = static_cast<std::uint16_t>(std::min(rtt, kCheckTimeout) / 1ms + 1);
+}
+
+Quality Trial::quality_of(Via port) const {
+  constexpr int kProbes = kChecks / 2;
+  std::array<Nanoseconds, kProbes> rtts;
+  std::size_t count = 0;
+  for (std::size_t i = port == Via::kAlternative ? 0 : 1; i < kChecks; i += 2) {
+    if (check_rtts_ms_[i] > 0) rtts[count++] = check_rtts_ms_[i] * 1ms;
+  }
+  if (count == 0) return {kCheckTimeout, kCheckTimeout, 0, kProbes, kProbes};
+  std::ranges::sort(std::span(rtts).first(count));
+  const int samples = static_cast<int>(count);
+  return {rtts[0], rtts[count * 3 / 4], samples, kProbes, kProbes - samples};
 }
 
 void Trial::handle_train(Instant now, const TrialFrame& received) {
@@ -164,11 +199,15 @@ Trial::Output Trial::next_in_train(Instant now) {
 std::optional<Trial::Output> Trial::poll(Instant now) {
   if (reply_) return std::exchange(reply_, std::nullopt);
   if (state_ != State::kDone && now >= deadline_) {
-    result_.is_better = state_ == State::kCheckingOldPort;
+    result_.is_better =
+        state_ == State::kComparingCosts
+            ? is_cheaper(quality_of(Via::kAlternative), quality_of(Via::kDirect), kFreshPortMargin)
+            : state_ == State::kCheckingOldPort;
     enter(now, State::kDone);
   }
   if (now < next_send_) return std::nullopt;
   if (state_ == State::kSending) return next_in_train(now);
+  if (state_ == State::kComparingCosts) return next_check(now);
   const bool is_reaching = state_ == State::kStarting && plan_.goal == Goal::kReach;
   next_send_ = now + (is_reaching ? kReachRepeatInterval : kTrialRepeatInterval);
   switch (state_) {

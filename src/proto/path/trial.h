@@ -12,8 +12,10 @@
 //
 // TCP starts slowly, so its trial leaves out step 3 and has a longer last train.
 // If the direct path is down, a fresh port only has to work while the old one still does not.
+// To compare costs, the initiator sends checks from both ports instead of steps 3 to 5.
 // Not thread-safe. Never allocates.
 #pragma once
+#include "proto/path/selection.h"
 #include "proto/path/wire.h"
 
 namespace ginnel::path {
@@ -40,6 +42,7 @@ class Trial {
     kSending,
     kReceiving,
     kCheckingOldPort,
+    kComparingCosts,
     kDone,
   };
   enum class Via { kAlternative, kCurrent, kDirect };
@@ -75,7 +78,13 @@ class Trial {
     Nanoseconds gap;
   };
 
+  // The checks of both ports, which alternate. Enough to prove a loss of 15 %.
+  static constexpr std::uint32_t kChecks = 128;
+
   void enter(Instant now, State state);
+  Output next_check(Instant now);
+  void handle_check_reply(Instant now, std::uint32_t check);
+  Quality quality_of(Via port) const;
   void handle_start(Instant now, std::uint32_t cookie);
   void handle_ready(Instant now, std::uint32_t cookie);
   void handle_train(Instant now, const TrialFrame& frame);
@@ -90,8 +99,10 @@ class Trial {
   TrialResult result_;
   Train train_ = Train::kShort;
   double rate_to_beat_ = kGainMin * plan_.rate;
-  std::uint32_t value_ = 0;  // of the frame that is being repeated
-  int packets_ = 0;          // of this train, sent or received
+  std::uint32_t value_ = 0;                             // of the frame that is being repeated
+  int packets_ = 0;                                     // of this train, sent or received
+  std::array<std::uint16_t, kChecks> check_rtts_ms_{};  // rounded up; 0 without a reply
+  Instant first_check_;
   Instant first_arrival_, last_arrival_, next_send_, deadline_;
   std::optional<Output> reply_, last_report_;
 };

@@ -154,6 +154,7 @@ struct TrialPlan {
     kMeasure,  // what does the alternative carry?
     kCompare,  // does it carry more than the path in use can?
     kTcp,      // likewise, for a TCP connection; since wire version 5
+    kCost,     // does a fresh port have less delay or loss? Needs the feature kCostTrials
   };
   std::uint32_t rate = kRateMin;  // of the path in use, in bytes per second
   Goal goal = Goal::kReach;
@@ -162,7 +163,7 @@ struct TrialPlan {
 
   static void layout(auto& codec, auto& x) {
     codec(x.rate, x.goal, x.is_sender, x.is_fresh_port);
-    codec.require(x.rate >= kRateMin && x.rate <= kRateMax && x.goal <= Goal::kTcp);
+    codec.require(x.rate >= kRateMin && x.rate <= kRateMax && x.goal <= Goal::kCost);
   }
   friend bool operator==(const TrialPlan&, const TrialPlan&) = default;
 };
@@ -181,7 +182,7 @@ struct TrialFrame {
     kEnd,
     kReport,  // `value` is the rate
     kCheck,
-    kCheckReply,
+    kCheckReply,  // `value` is that of the check
     kKept,
   };
   std::uint32_t id = 0;

@@ -26,6 +26,7 @@ inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 // Bits of Hello::features that describe the sender, and are therefore not negotiated.
 inline constexpr std::uint64_t kNoIpStack = 1;
 inline constexpr std::uint64_t kMetered = 2;
+inline constexpr std::uint64_t kCostTrials = 4;  // absent in release 0.4
 
 bool is_printable(std::string_view text);  // ASCII only
 

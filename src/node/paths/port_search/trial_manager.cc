@@ -18,6 +18,7 @@ constexpr TokenBucket kTrialSocketsPerPeer{4, 10s}, kTrialSocketsPerNode{8, 2s};
 constexpr int kTrialBurstMax = 64;  // frames per call, so that they fit the send queue
 constexpr Nanoseconds kTrialStunInterval = 300ms;
 constexpr std::uint8_t kTrialPrimerTtl = 2;
+constexpr double kCheckExchangeBytes = 160;  // a check and its reply, with headers
 constexpr int kKeptFrames = 3;  // if all are lost, the peer moves when the old path times out
 // A direct path that has worked for the minimum starts a new backoff.
 constexpr Nanoseconds kOutageRetryMin = 5s, kOutageRetryMax = 10min;
@@ -27,6 +28,10 @@ constexpr std::uint32_t kLegTrialRateMax = 1'250'000;  // which makes up to 8.3 
 constexpr Nanoseconds kTrialDialTimeout = 11s, kTrialDialInterval = 100ms;
 
 bool is_tcp_trial(const path::TrialPlan& plan) { return plan.goal == path::TrialPlan::Goal::kTcp; }
+
+bool is_cost_trial(const path::TrialPlan& plan) {
+  return plan.goal == path::TrialPlan::Goal::kCost;
+}
 
 std::optional<Endpoint> direct_endpoint_of(const Session& session) {
   if (session.udp_endpoint()) return session.udp_endpoint();
@@ -41,7 +46,7 @@ std::optional<Endpoint> direct_endpoint_of(const Session& session) {
 }
 
 bool has_filler(const path::Trial& trial) {
-  return trial.plan().goal != path::TrialPlan::Goal::kReach;
+  return trial.plan().goal != path::TrialPlan::Goal::kReach && !is_cost_trial(trial.plan());
 }
 
 // Whether a trial uses up this node's budget, and makes other trials wait. Any member can request
@@ -162,6 +167,7 @@ bool TrialManager::should_invite(const Session& session, const History& history)
 bool TrialManager::request(Instant now, Session& session, const path::TrialRequest& request) {
   History& history = histories_[session.handle];
   if (is_running(history)) return false;
+  if (is_cost_trial(request.plan) && !session.hello.peer_has_cost_trials()) return false;
   const bool sends_filler = request.plan.goal != path::TrialPlan::Goal::kReach;
   if (sends_filler && is_disturbed(now, session, histories_, sessions_)) return false;
   const std::uint32_t id = rng_.u32();
@@ -321,7 +327,7 @@ void TrialManager::handle_frame(Instant now, Session& session, const wireguard::
       if (run->trial.state() == TrialState::kReceiving) charge_filler(now, session, *run);
       break;
     case TrialStep::kCheck:
-      return send(now, session, from, run->trial.frame(TrialStep::kCheckReply));
+      return send(now, session, from, run->trial.frame(TrialStep::kCheckReply, frame->value));
     case TrialStep::kKept:
       if (from == run->alternative && from.path == kSocket && PathManager::has_agent(session))
         session.path.agent->handle_port_change(now, from.endpoint);
@@ -365,6 +371,8 @@ void TrialManager::advance(Instant now, Session& session, History& history) {
       send_stun(now, kSocket, socket_->hub_endpoints);
       continue;
     }
+    if (output->frame.step == TrialStep::kCheck && is_cost_trial(run.trial.plan()))
+      paths_.measurement_budget().spend(kCheckExchangeBytes);
     if (output->frame.step == TrialStep::kFiller) {
       if (!may_send_filler(session, history)) return run.trial.abort(now);
       charge_filler(now, session, run);
@@ -416,7 +424,8 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
     history.swaps_roles = !history.swaps_roles;
   if (run.is_requested_here && is_tcp_trial(run.trial.plan())) {
     if (result.trains > 0) transports_.handle_trial_result(now, session, result.is_better);
-  } else if (run.is_requested_here && has_filler(run.trial) && PathManager::has_agent(session)) {
+  } else if (run.is_requested_here && run.trial.plan().goal != path::TrialPlan::Goal::kReach &&
+             PathManager::has_agent(session)) {
     session.path.agent->handle_trial_result(now, result);
     paths_.process_events(now, session);
   }
@@ -429,9 +438,12 @@ bool TrialManager::finish(Instant now, Session& session, History& history) {
     idle_.record_use(now);  // ends the backoff of handshakes
     for (int i = 0; i < kKeptFrames; ++i)
       send(now, session, direct, run.trial.frame(TrialStep::kKept));
+    const char* const fault = is_cost_trial(run.trial.plan()) ? "slow or lossy"
+                              : result.trains > 0             ? "throttled"
+                                                              : "blocked";
     out_.notice(Notice::Level::kInfo, {},
                 "moved to a new source port, because the UDP flow to " + direct.endpoint.text() +
-                    " was " + (result.trains > 0 ? "throttled" : "blocked"));
+                    " was " + fault);
   }
   close_socket();
   return keeps && session.route == direct;
