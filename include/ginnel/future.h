@@ -160,6 +160,7 @@ class [[nodiscard]] Future {
   /// Ends the call with kCancelled and frees what it holds, unless it has already ended. A lock,
   /// stream or socket that is granted at the same time is released. Effects that the call has
   /// already had are not undone: a message may still be handled, and a write may still be applied.
+  /// Does not wait for the I/O thread, which frees the call's resources in its next turn.
   void cancel() {
     if (const auto state = state_) state->cancel();
   }

@@ -101,6 +101,8 @@ class Executor : public std::enable_shared_from_this<Executor> {
   virtual void post(Task task) = 0;
   // Runs `task` and waits for it. Returns false after shutdown().
   virtual bool call(const Task& task) = 0;
+  // Like call(), but does not wait for another thread.
+  virtual void call_or_post(Task task) { call(task); }
   // Runs posted tasks now if they would otherwise wait for this thread to poll. Runs no handlers.
   virtual void run_posted() {}
   // Null in the simulator.

@@ -36,9 +36,9 @@ void FutureState::abort(const Error& reason) {
   Phase expected = Phase::kPending;
   if (!phase_.compare_exchange_strong(expected, Phase::kClaimed)) return;
   std::unique_lock lock(mutex_);
-  const auto undo = std::exchange(undo_, nullptr);
+  auto undo = std::exchange(undo_, nullptr);
   lock.unlock();
-  if (undo) executor_->call(undo);
+  if (undo) executor_->call_or_post(std::move(undo));
   store_error(reason);
   publish();
 }

@@ -3,9 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <future>
 #include <thread>
 
 #include "api/client/caller.h"
+#include "api/completion.h"
 
 namespace ginnel::api {
 namespace {
@@ -50,6 +52,24 @@ TEST_P(LoopExecutorTest, WaitCanceledEndsWhenAnotherThreadReplies) {
   });
   EXPECT_FALSE(caller->wait_canceled(kWaitMax));
   replier.join();
+}
+
+TEST_P(LoopExecutorTest, CancelDoesNotWaitForTheIoThread) {
+  std::promise<void> resumed;
+  if (GetParam() == Loop::kManaged)
+    executor_->post([resume = resumed.get_future().share()] { resume.wait(); });
+  std::atomic<bool> is_undone = false;
+  ResultCallback<void> pending;
+  auto future = make_future<Result<void, Error>>(
+      executor_, failure<void>, [&](ResultCallback<void> done, const CancelToken& token) {
+        pending = std::move(done);
+        token->on_cancel([&] { is_undone = true; });
+      });
+  future.cancel();
+  EXPECT_EQ(future.get().error().code, Errc::kCancelled);
+  resumed.set_value();
+  executor_->call([] {});
+  EXPECT_TRUE(is_undone);
 }
 
 INSTANTIATE_TEST_SUITE_P(, LoopExecutorTest, ::testing::Values(Loop::kManaged, Loop::kExternal),

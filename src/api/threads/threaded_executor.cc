@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <condition_variable>
 #include <cstdio>
+#include <list>
 
 #include "api/threads/loop_handle.h"
 #include "io/blocking.h"
@@ -88,14 +89,24 @@ class ThreadedExecutor final : public Executor {
       task();
       return true;
     }
-    std::atomic<bool> done = false;
-    post([this, &task, &done] {
+    // Each caller has its own condition variable, so that a completion wakes only one thread.
+    std::condition_variable ended;
+    bool is_done = false;
+    post([&] {
       task();
-      done = true;
-      calls_.signal();
+      const std::lock_guard lock(callers_mutex_);
+      is_done = true;
+      ended.notify_one();
     });
-    calls_.wait([&] { return done || finished_; });
-    return done;
+    std::unique_lock lock(callers_mutex_);
+    const auto entry = callers_.insert(callers_.end(), &ended);
+    ended.wait(lock, [&] { return is_done || finished_; });
+    callers_.erase(entry);
+    return is_done;
+  }
+  void call_or_post(Task task) override {
+    if (!is_forked() && io_id_.load() == std::this_thread::get_id()) return task();
+    post(std::move(task));
   }
 
   bool in_handler() const override {
@@ -144,7 +155,9 @@ class ThreadedExecutor final : public Executor {
     if (on_stopped_) on_stopped_();
     io_id_ = std::thread::id();
     finished_ = true;
-    for (EventCount* waiters : {&calls_, &changes_, &work_}) waiters->signal();
+    for (EventCount* waiters : {&changes_, &work_}) waiters->signal();
+    const std::lock_guard lock(callers_mutex_);
+    for (std::condition_variable* caller : callers_) caller->notify_one();
   }
   void run_handlers() {
     handler_id_ = std::this_thread::get_id();
@@ -164,8 +177,10 @@ class ThreadedExecutor final : public Executor {
   const io::Alarm alarm_ = events_.add_alarm([this] { run_retries(); });
   std::thread io_thread_, handler_thread_;
   std::atomic<std::thread::id> io_id_{}, handler_id_{};
-  EventCount calls_, changes_, work_;
-  std::atomic<bool> finished_{false};  // the loop runs no more tasks
+  EventCount changes_, work_;
+  std::mutex callers_mutex_;
+  std::list<std::condition_variable*> callers_;  // the threads that wait in call()
+  std::atomic<bool> finished_{false};            // the loop runs no more tasks
   std::atomic<bool> stopped_{false};
 };
 
