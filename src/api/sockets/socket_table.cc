@@ -405,6 +405,9 @@ Result<PeerIdentity, Error> Node::whois(std::string_view remote_address) {
   const auto endpoint = Endpoint::parse(address);
   const auto ip = endpoint ? endpoint->address : Address::parse(address);
   std::optional<PeerIdentity> found;
+  // A server may ask for each request, so this does not wait for the I/O thread.
+  if (ip && impl_ && !impl_->executor()->is_muted()) found = impl_->client().caller_at(ip->text());
+  if (found) return *std::move(found);
   const auto look_up = [&](SocketTable& table) {
     found = ip ? impl_->client().caller_at(ip->text()) : table.identity(address);
   };
