@@ -1,6 +1,5 @@
 package ginnel
 
-// #cgo pkg-config: ginnel
 // #include "bridge.h"
 import "C"
 
@@ -73,6 +72,15 @@ func fromPairs(list **C.char) map[string]string {
 	return values
 }
 
+// fromItems converts the list in a result.
+func fromItems[Item, Value any](result *C.ginnel_result, convert func(*Item) Value) []Value {
+	var values []Value
+	for _, item := range unsafe.Slice(result.items, result.item_count) {
+		values = append(values, convert((*Item)(item)))
+	}
+	return values
+}
+
 // nonEmpty makes unsafe.Pointer(&nonEmpty(data)[0]) valid. That must be written in the call itself:
 // otherwise cgo inspects the whole object around the bytes, and panics if it has pointers.
 func nonEmpty(data []byte) []byte {
@@ -109,6 +117,21 @@ func timeout(ctx context.Context) C.int64_t {
 	return 0
 }
 
+// A gate limits the goroutines that are in the library at once. Go starts another thread for each
+// one that is delayed there, even by a mutex, whereas those at the gate need none.
+type gate chan struct{}
+
+func newGate() gate { return make(gate, 8) }
+
+func (g gate) run(f func()) {
+	g <- struct{}{}
+	defer func() { <-g }()
+	f()
+}
+
+// The gate of the functions that never wait for a node, such as those that cancel a call.
+var briefly = newGate()
+
 // A call's own timeout says why it failed, which a cancellation cannot. After the deadline, the
 // call therefore gets this long to end by itself.
 const deadlineGrace = 100 * time.Millisecond
@@ -119,8 +142,8 @@ func await(ctx context.Context, future *C.ginnel_future, take func(*C.ginnel_res
 	results := make(chan *C.ginnel_result, 1)
 	done := newCallback(func(result unsafe.Pointer) { results <- (*C.ginnel_result)(result) })
 	defer done.release()
-	defer C.ginnel_future_free(future)
-	C.go_then(future, done.handle())
+	defer briefly.run(func() { C.ginnel_future_free(future) })
+	briefly.run(func() { C.go_then(future, done.handle()) })
 
 	var result *C.ginnel_result
 	select {
@@ -133,7 +156,7 @@ func await(ctx context.Context, future *C.ginnel_future, take func(*C.ginnel_res
 			}
 		}
 		if result == nil {
-			C.ginnel_future_cancel(future)
+			briefly.run(func() { C.ginnel_future_cancel(future) })
 			result = <-results
 		}
 	}
@@ -147,6 +170,28 @@ func await(ctx context.Context, future *C.ginnel_future, take func(*C.ginnel_res
 		return contextError(ctx)
 	}
 	return fromError(result.error)
+}
+
+// deliver sends value, unless ctx ends or the node closes first.
+func deliver[T any](ctx context.Context, n *Node, to chan<- T, value T) bool {
+	select {
+	case to <- value:
+		return true
+	case <-ctx.Done():
+	case <-n.closed:
+	}
+	return false
+}
+
+// receive discards a value, unless ctx ends or the node closes first.
+func receive[T any](ctx context.Context, n *Node, from <-chan T) bool {
+	select {
+	case <-from:
+		return true
+	case <-ctx.Done():
+	case <-n.closed:
+	}
+	return false
 }
 
 // check runs a function that reports its failure in a ginnel_error.

@@ -146,6 +146,10 @@ type SubscribeOptions struct {
 	MaxRunningTime time.Duration
 }
 
+// ErrRejected, or an error that wraps it, is how a handler of OnMessage refuses a message permanently.
+// A durable one becomes a dead letter.
+var ErrRejected = errors.New("ginnel: the handler rejects the message")
+
 // OnMessage calls handler for each message on a channel, or on all channels with a prefix such as
 // "tele.*". An error fails the sender's SendAcked with ErrReplyFailed, and makes an outbox try again.
 func (n *Node) OnMessage(channel string, options *SubscribeOptions, handler func(Message) error) (*Subscription, error) {
@@ -192,7 +196,11 @@ func handleBatch(inbox *C.ginnel_inbox, s *Subscription, handler func(Message) e
 		err = handler(messageAt(batch, seen))
 		seen++
 	}
-	C.ginnel_inbox_settle(inbox, C.size_t(seen), flag(err != nil))
+	failed := flag(err != nil)
+	if errors.Is(err, ErrRejected) {
+		failed = C.GINNEL_INBOX_REJECTED
+	}
+	C.ginnel_inbox_settle(inbox, C.size_t(seen), failed)
 	return true
 }
 
@@ -208,8 +216,10 @@ func handleConcurrently(inbox *C.ginnel_inbox, slots chan struct{}, handler func
 	go func() {
 		defer func() { <-slots }()
 		defer C.ginnel_delivery_free(delivery)
-		if handler(message) == nil {
+		if err := handler(message); err == nil {
 			C.ginnel_delivery_complete(delivery)
+		} else if errors.Is(err, ErrRejected) {
+			C.ginnel_delivery_reject(delivery)
 		}
 	}()
 	return true

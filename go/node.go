@@ -1,5 +1,6 @@
 // Package ginnel makes a Go program a node of a Ginnel network, or attaches it to the local daemon.
-// It offers sockets, messages and requests, and wraps the C library, which pkg-config must find.
+// It offers sockets, messages, requests, outboxes, locks, the key-value store and the member list.
+// It wraps the C library, which pkg-config must find. The build tag ginnel_static links that statically.
 //
 //	node, err := ginnel.Join(ctx, ginnel.Options{Token: os.Getenv("GINNEL_TOKEN"), Name: "web"})
 //	...
@@ -8,9 +9,9 @@
 //	...
 //	http.Serve(listener, handler)
 //
-// A peer is a name, an Id or Any. A context's deadline is the call's timeout, and canceling the
-// context cancels the call. A nil pointer to options selects the defaults. All methods may be
-// called from any goroutine, including handlers.
+// A peer is a name, an Id, a service or Any. A context's deadline is the call's timeout, and
+// canceling the context cancels the call. A nil pointer to options selects the defaults. All methods
+// may be called from any goroutine, including handlers.
 package ginnel
 
 // #include "bridge.h"
@@ -63,6 +64,7 @@ type Node struct {
 	id, name string
 	log      callback
 	closed   chan struct{}
+	gate     gate
 
 	// Calls share the lock while they are in the library, so that Shutdown can free the handle.
 	lock   sync.RWMutex
@@ -127,7 +129,7 @@ func Attach(ctx context.Context, options AttachOptions) (*Node, error) {
 }
 
 func newNode(ctx context.Context, starting *C.ginnel_future, log callback) (*Node, error) {
-	n := &Node{log: log, closed: make(chan struct{}), writable: make(chan struct{})}
+	n := &Node{log: log, closed: make(chan struct{}), gate: newGate(), writable: make(chan struct{})}
 	if err := await(ctx, starting, func(result *C.ginnel_result) { n.handle = result.node }); err != nil {
 		log.release()
 		return nil, err
@@ -242,7 +244,7 @@ func (n *Node) use(f func(*C.ginnel_node)) error {
 	if n.handle == nil {
 		return closedError()
 	}
-	f(n.handle)
+	n.gate.run(func() { f(n.handle) })
 	return nil
 }
 

@@ -75,8 +75,8 @@ func (n *Node) answer(request *C.ginnel_request, handler RequestHandler) {
 	onCancel := newCallback(func(unsafe.Pointer) { cancel() })
 	defer onCancel.release()
 	// Fails the request with ErrReplyFailed if nothing below has answered it.
-	defer C.ginnel_request_free(request)
-	C.go_on_cancel(request, onCancel.handle())
+	defer briefly.run(func() { C.ginnel_request_free(request) })
+	briefly.run(func() { C.go_on_cancel(request, onCancel.handle()) })
 
 	reply, err := handler(ctx, fromMessage(C.ginnel_request_message(request)))
 	var a arguments

@@ -19,7 +19,7 @@ def environment(artifact, build_dir, tmp_path_factory):
     (directory / "ginnel.pc").write_text(f"Name: ginnel\nDescription:\nVersion: 0\nCflags: -I{SOURCE_DIR}/include\n"
                                          f"Libs: -L{library} -Wl,-rpath,{library} -lginnel\n")
     # Go's cache does not notice changes of C headers, unless a flag changes with them.
-    changed = max(header.stat().st_mtime_ns for header in (SOURCE_DIR / "include/ginnel/ginnel_c.h", PACKAGE / "bridge.h"))
+    changed = max(header.stat().st_mtime_ns for header in (*SOURCE_DIR.glob("include/ginnel/*_c.h"), PACKAGE / "bridge.h"))
     return os.environ | {"PKG_CONFIG_PATH": str(directory), "CGO_CPPFLAGS": f"-DHEADERS_CHANGED={changed}",
                          "GOCACHE": str(build_dir / "go-cache"), "GOPATH": str(directory), "GOPROXY": "off",
                          "GOFLAGS": "-race -buildvcs=false", "XDG_STATE_HOME": str(directory)}
@@ -41,7 +41,7 @@ def test_guide(environment, shared_hub, tmp_path):
     blocks = dict(re.findall(r"```(\w+)\n(.*?)```", (SOURCE_DIR / "docs/guides/go.md").read_text(), re.S))
     (tmp_path / "main.go").write_text(blocks["go"])
     environment = environment | {"GINNEL_SOURCE": str(SOURCE_DIR), "GINNEL_TOKEN": shared_hub.run("invite").strip()}
-    subprocess.run(["sh", "-ec", blocks["sh"] + "go build"], cwd=tmp_path, env=environment, check=True)
+    subprocess.run(["sh", "-ec", blocks["sh"] + "go mod vendor && go build"], cwd=tmp_path, env=environment, check=True)
     with subprocess.Popen([tmp_path / "hello"], env=environment, stdout=subprocess.PIPE, text=True) as program:
         greeting = program.stdout.readline()
         program.send_signal(signal.SIGINT)

@@ -148,6 +148,16 @@ def test_pkg_config(installed, workdir, package, source):
     assert ("libginnel" in run("ldd", f"{workdir}/program")) != package.endswith("-static")
 
 
+@pytest.mark.requires("go")
+def test_static_go_program(installed, workdir):
+    (libdir,) = map(os.path.dirname, glob.glob(f"{installed.prefix}/lib*/libginnel.a"))
+    environment = dict(os.environ, PKG_CONFIG_PATH=f"{libdir}/pkgconfig", GOCACHE=f"{workdir}/cache", GOPROXY="off")
+    run("go", "test", "-c", "-tags", "ginnel_static", "-o", f"{workdir}/program", cwd=SOURCE_DIR / "go", env=environment,
+        seconds=BUILD_SECONDS)
+    run(f"{workdir}/program", "-test.run", "TestConditionalWrites")
+    assert "libginnel" not in run("ldd", f"{workdir}/program")
+
+
 def test_shows_version(installed):
     text = run(os.path.join(installed.prefix, "bin", "ginnel"), "version")
     assert "ginnel" in text, text

@@ -1,0 +1,6 @@
+//go:build !ginnel_static
+
+package ginnel
+
+// #cgo pkg-config: ginnel
+import "C"
