@@ -41,7 +41,7 @@ def store_unknown_record(hub):
 def test_new_network_starts_at_the_newest_level(ginnel, workdir):
     hub = start_hub(ginnel, workdir)
     alice = start_peer(ginnel, workdir, "alice", hub.run("invite"))
-    wait_for("the level", lambda: level(alice) == 2)
+    wait_for("the level", lambda: level(alice) == 3)
     assert not hub.health("E_LEVEL")
 
 

@@ -218,7 +218,7 @@ def test_network_of_release_0_3_at_level_1(old, new, skew_library, private_netwo
             for node in (guest, alice, hub):
                 assert json.loads(node.run("level", "--json"))["level"] == level
                 node.shut_down()
-        hub = start(networks[new].node("hub"))
+        hub = start(networks[old].node("hub"))  # the new release would raise it to 3
         hub.run("level", "--raise")
         hub.shut_down()
 

@@ -75,8 +75,9 @@ std::vector<Command> level_commands() {
                         .description = "even if some nodes are too old or have not been seen"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound},
        .run = run_level,
-       .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, and "
-                "2 for those of 0.4. Hubs and nodes with an admin key also list the nodes that are "
+       .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, "
+                "2 for those of 0.4, and 3 for those of 0.5. Hubs and nodes with an admin key also "
+                "list the nodes that are "
                 "not ready. After a raise, no node can be rolled back, and nodes with an older "
                 "release are refused until they are upgraded."},
   };

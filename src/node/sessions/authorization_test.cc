@@ -314,7 +314,8 @@ TEST_F(AuthorizationTest, RejectsForgedInvitation) {
                                            .expiry = records::kSecondsMax});
   attacker->send(wire::Join{records::encode_records(std::array{hub.appointment, forged}),
                             records::encode(records::sign_enrollment(*forged, outsider.identity,
-                                                                     outsider.identity, "carol"))});
+                                                                     outsider.identity, "carol")),
+                            wire::kWireVersion});
   run_for(2s);
   EXPECT_EQ(attacker->rejections(), std::vector{wire::RejectCode::kTokenInvalid});
 }

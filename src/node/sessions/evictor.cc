@@ -63,7 +63,7 @@ void Evictor::revalidate_sessions(Instant now) {
   if (!to_evict.empty()) hub_client_.refresh_hubs(now);
 }
 
-// Such a node drops the records of this level, so it would enforce an outdated policy. It stays a
+// Such a node cannot read the records of this level, so it could not enforce the policy. It stays a
 // member, and returns once it is upgraded.
 void Evictor::evict_too_old(Instant now) {
   const records::Level level = trust_.authority().level();

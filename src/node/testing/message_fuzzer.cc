@@ -74,7 +74,7 @@ void MessageFuzzer::join(Impostor& to) {
       rng_.chance(0.5) ? theirs.grant().enrollment
                        : records::sign_enrollment(*theirs.invitation, key, key, "alice");
   to.send(wire::Join{records::encode_records(std::array{theirs.appointment, theirs.invitation}),
-                     records::encode(enrollment)});
+                     records::encode(enrollment), wire::kWireVersion});
 }
 
 void MessageFuzzer::proof(Impostor& to) {

@@ -121,7 +121,7 @@ TEST_F(NewerRecords, LevelOutlastsItsKeyWhileThePolicyNeedsIt) {
   EXPECT_EQ(peer_.level(), kNewestLevel);
   receive(peer_, sign(samples_.token, Policy{{acl::testing::rule("owner:*", "*", "*")}}));
   receive(peer_, remove_admin());
-  EXPECT_EQ(peer_.level(), kNewestLevel);
+  EXPECT_EQ(peer_.level(), 2u) << "what the policy needs";
   receive(peer_, sign(samples_.token, Policy()));
   EXPECT_EQ(peer_.level(), kBaseLevel);
 }

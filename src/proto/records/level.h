@@ -11,6 +11,6 @@ using Level = std::uint32_t;
 // The formats of 0.3. A network without a level record has this level.
 inline constexpr Level kBaseLevel = 1;
 // The level of new networks, and the highest that this release can read.
-inline constexpr Level kNewestLevel = 2;
+inline constexpr Level kNewestLevel = 3;
 
 }  // namespace ginnel::records

@@ -18,8 +18,8 @@
 
 namespace ginnel::wire {
 
-// The version of release 0.4 and later.
-inline constexpr std::uint8_t kWireVersion = 5;
+// Release 0.4 has version 5. Version 6 differs only in that the node can read network level 3.
+inline constexpr std::uint8_t kWireVersion = 6;
 inline constexpr std::uint8_t kWireVersionMin = 5;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
