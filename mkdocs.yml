@@ -53,6 +53,7 @@ nav:
       - guides/messages.md
       - guides/library.md
       - guides/sockets.md
+      - guides/service-names.md
       - guides/go.md
       - guides/durable-send.md
       - guides/kv.md

@@ -579,7 +579,7 @@ GINNEL_EXPORT void ginnel_unsubscribe(ginnel_subscription* subscription);
  * @{ */
 
 /** Peer name that addresses one live node that serves the channel or port, balancing the load.
- * "@any:KEY=VALUE" considers only the nodes with this ACL tag. */
+ * "@any:KEY=VALUE" considers only the nodes with this ACL tag, as does the name of a service. */
 #define GINNEL_ANY "@any"
 
 /** Options for ginnel_send_request(). */

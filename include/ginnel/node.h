@@ -106,6 +106,8 @@ struct RequestOptions {
 ///
 /// After a timeout, or five consecutive failures of its handler, a node is avoided for 30 s, and
 /// for up to 5 minutes if that recurs. Errors with an application code or text do not count.
+///
+/// The name of a service, which is an alias for a tag in the policy, selects in the same way.
 inline constexpr std::string_view kAnyResponder = "@any";
 
 /// The default for how long closing a node waits for queued messages.

@@ -29,6 +29,12 @@ bool is_known_peer(const Context& context, const Arguments& arguments, std::stri
   return status && find_peer(*status, name) != nullptr;
 }
 
+bool is_service(const Context& context, const Arguments& arguments, std::string_view name) {
+  const auto response = fetch<doc::Resolved>(
+      context, arguments, {"GET", "/v1/resolve/" + local_api::percent_encoded(name)});
+  return response && !response->service_tag.empty();
+}
+
 Result<Resolution, Error> resolve_peer(const Context& context, const Arguments& arguments,
                                        std::string_view name) {
   const auto response = fetch<doc::Resolved>(

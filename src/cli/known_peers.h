@@ -16,6 +16,8 @@ std::vector<const doc::Peer*> find_peers(const doc::Status& status, std::string_
 void look_up_peer(const Context& context, const Arguments& arguments, std::string_view name);
 // Returns false if the daemon does not respond.
 bool is_known_peer(const Context& context, const Arguments& arguments, std::string_view name);
+// Returns true if the policy has a service of this name.
+bool is_service(const Context& context, const Arguments& arguments, std::string_view name);
 
 // What the daemon knows about a PEER argument.
 struct Resolution {

@@ -7,6 +7,7 @@
 #include "base/peer_spec.h"
 #include "cli/daemon.h"
 #include "cli/document.h"
+#include "cli/known_peers.h"
 
 namespace ginnel::cli {
 namespace {
@@ -84,7 +85,7 @@ Result<void, Error> check_domain(const Context& context, const Arguments& argume
   const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status) return Fail(status.error());
   const std::string& network = status->network;
-  if (PeerSpec::parse(peer, network).has_foreign_domain())
+  if (PeerSpec::parse(peer, network).has_foreign_domain() && !is_service(context, arguments, peer))
     return Fail(foreign_domain_error(peer, network));
   return {};
 }

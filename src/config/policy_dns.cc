@@ -4,7 +4,7 @@ namespace ginnel::config {
 namespace {
 
 bool read_dns_value(const Value& value, std::string& target) {
-  target = wire::canonical_dns_name(value.text);
+  target = wire::is_tag_target(value.text) ? value.text : wire::canonical_dns_name(value.text);
   return value.type == ValueType::kString;
 }
 
@@ -60,7 +60,7 @@ wire::DnsSettings read_dns_settings(const Field& dns, std::vector<Problem>& prob
     if (section.key == "records") {
       read_dns_table(section, "one or more IP addresses", out.records, problems);
     } else if (section.key == "aliases") {
-      read_dns_table(section, "a name", out.aliases, problems);
+      read_dns_table(section, "a name or a tag", out.aliases, problems);
     } else if (section.key == "split") {
       read_dns_table(section, "one or more resolvers as IP or IP:PORT", out.split, problems);
     } else {

@@ -23,12 +23,12 @@ std::string many_records(std::size_t count, const std::string& suffix) {
 TEST(DnsSettings, FileSurvivesEncoding) {
   const auto policy = load_policy(kDnsHeader + R"(
     records = {Printer = "10.1.0.9", "git.example.com." = ["10.1.0.8", "fd01::8"]}
-    aliases = {wiki = "NAS", git = "git.example.com"}
+    aliases = {wiki = "NAS", git = "git.example.com", API = "role=Web.v2"}
     split = {"corp.example" = ["10.1.0.2", "[fd01::2]:8600"]})");
   const wire::DnsSettings expected{
       {{"printer", {Address::v4(10, 1, 0, 9)}},
        {"git.example.com", {Address::v4(10, 1, 0, 8), *Address::parse("fd01::8")}}},
-      {{"wiki", "nas"}, {"git", "git.example.com"}},
+      {{"wiki", "nas"}, {"git", "git.example.com"}, {"api", "role=Web.v2"}},
       {{"corp.example", {*Endpoint::parse("10.1.0.2:53"), *Endpoint::parse("[fd01::2]:8600")}}}};
   ASSERT_EQ(policy->dns, expected);
   const ByteVector encoded = wire::to_bytes(expected);
@@ -61,6 +61,7 @@ TEST(DnsSettings, RejectsMistakes) {
       {"aliases.a = ['bob']", "a name"},
       {"aliases = {a = 'b', b = 'a'}", "target"},
       {"aliases.a = 'example.com'", "target"},
+      {"aliases.a = '=api'", "KEY=VALUE"},
       {"split.'.' = '10.1.0.2'", "valid host name"},
       {"split.corp = '127.0.0.53'", "resolver"},
       {"split.corp = '10.66.0.1:7653'", "resolver"},

@@ -95,6 +95,8 @@ class Node final : ChangeObserver {
   Result<Id, Error> resolve(std::string_view peer) const;
   std::optional<NameHolder> holder_of(std::string_view name) const;
   bool is_unresolvable(std::string_view peer) const;
+  std::string_view service_tag(std::string_view peer) const;
+  std::vector<const PeerRecord*> service_members(std::string_view tag) const;
   Lookups& lookups();
   const Pins& pins() const;
   const Directory& directory() const;

@@ -126,6 +126,14 @@ std::optional<NameHolder> Node::holder_of(std::string_view name) const {
   return routing_->resolver.holder_of(name);
 }
 
+std::string_view Node::service_tag(std::string_view peer) const {
+  return routing_->resolver.service_tag(peer);
+}
+
+std::vector<const PeerRecord*> Node::service_members(std::string_view tag) const {
+  return routing_->resolver.service_members(tag);
+}
+
 bool Node::is_unresolvable(std::string_view peer) const {
   return routing_->resolver.is_unresolvable(peer);
 }

@@ -20,6 +20,7 @@ REQUIRED_PROGRAMS = {
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
     "routing": ["iptables"],
     "servers-in-several-countries": ["iperf3"],
+    "service-names": ["curl"],
     "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],
     "ssh-and-a-database": ["curl", "ssh", "dropbear", "redis-cli"],

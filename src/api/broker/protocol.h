@@ -184,7 +184,7 @@ struct Completed {
   std::optional<Error> error = {};
   Id peer = {};
   std::string peer_name = {};
-  ByteVector data = {};
+  ByteVector data = {};        // of an opened stream, one byte if node::StreamOpened::is_selected
   bool was_delivered = false;  // see node::AckCompleted
   bool is_rejected = false;
   std::string headers = {};       // of a reply, as a header block

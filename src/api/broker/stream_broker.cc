@@ -116,8 +116,10 @@ void StreamBroker::handle_opened(const node::StreamOpened& opened) {
     return notify_(key.client, Completed{key.number, error});
   }
   Entry& entry = add(key, *opened.stream);
-  notify_(key.client,
-          Completed{.call = key.number, .peer = entry.id.peer, .early_bytes = opened.early_bytes});
+  notify_(key.client, Completed{.call = key.number,
+                                .peer = entry.id.peer,
+                                .data = ByteVector(opened.is_selected ? 1 : 0),
+                                .early_bytes = opened.early_bytes});
   deliver(entry);
   transmit(entry);
 }

@@ -262,7 +262,8 @@ std::uint64_t Client::open_stream(std::string_view peer, std::string_view channe
        broker::make_payload(to_vector(bytes_of(ids)))},
       [streams = streams_, name, use, done = std::move(done)](const broker::Completed& result) {
         if (result.error) return done(Fail(*result.error));
-        done(streams->adopt(result.call, {result.peer, {}, {}, {}}, name, result.early_bytes, use));
+        done(streams->adopt(result.call, {result.peer, {}, {}, {}}, name, result.early_bytes, use,
+                            !result.data.empty()));
       },
       token);
 }

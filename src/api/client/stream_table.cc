@@ -36,6 +36,7 @@ struct StreamTable::State {
   std::string address;
   std::function<void()> waker;
   bool is_socket = false;  // see Use
+  bool is_selected = false;
   bool is_closed = false;  // no further commands may be sent
   bool is_reset = false;   // by the application, which therefore knows of any loss
   bool is_error_seen = false;
@@ -94,12 +95,13 @@ void StreamTable::stop_listening() {
 }
 
 Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
-                          std::uint64_t early_bytes, Use use) {
+                          std::uint64_t early_bytes, Use use, bool is_selected) {
   const auto state = std::make_shared<State>();
   state->number = number;
   state->peer = peer;
   state->out.bytes = early_bytes;
   state->is_socket = use == Use::kSocket;
+  state->is_selected = is_selected;
   Stream stream(std::shared_ptr<StreamHandle>(
       new StreamHandle{shared_from_this(), state, peer.id, std::move(channel)}));
   const Guard lock(mutex_);
@@ -341,8 +343,8 @@ void StreamTable::set_waker(State& stream, std::function<void()> waker) {
 
 StreamTable::Status StreamTable::status(const State& stream) const {
   const Guard lock(mutex_);
-  return {stream.in.error ? stream.in.error : stream.out.error, stream.in.has_fin,
-          stream.out.bytes};
+  return {stream.in.error ? stream.in.error : stream.out.error, stream.in.has_fin, stream.out.bytes,
+          stream.is_selected};
 }
 
 // Once no call can block any more, this destroys the handlers, which may hold the last handle.

@@ -49,6 +49,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
     std::optional<Error> error;       // of either direction
     bool has_fin = false;             // the peer's data is complete
     std::uint64_t bytes_written = 0;  // including early data
+    bool is_selected = false;         // see node::StreamOpened
   };
   Status status(const State& stream) const;
   // Complete only for an incoming stream.
@@ -76,7 +77,8 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
 
   // Returns the first handle of a stream that the Broker has opened.
   Stream adopt(std::uint64_t number, const PeerIdentity& peer, std::string channel,
-               std::uint64_t early_bytes = 0, Use use = Use::kApplication);
+               std::uint64_t early_bytes = 0, Use use = Use::kApplication,
+               bool is_selected = false);
   void handle(broker::StreamNotification notification);
   // Fails all streams. kClosed is permanent.
   void abort(const Error& reason);

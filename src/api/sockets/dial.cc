@@ -134,7 +134,9 @@ void Dial::read_status() {
 
 // The node returns to a listener that has refused only if it finds no other.
 bool Dial::has_alternative() const {
-  return is_any_target(to_.peer) && !refused_by_.contains(stream_->peer()) &&
+  // Compatibility with 0.4: its daemon does not report the selection.
+  const bool is_selected = stream_->status().is_selected || is_any_target(to_.peer);
+  return is_selected && !refused_by_.contains(stream_->peer()) &&
          refused_by_.size() < broker::kAvoidedListenersMax;
 }
 

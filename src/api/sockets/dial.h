@@ -1,6 +1,6 @@
 // Opens a stream to a peer's PortService, and waits until that has connected to its server. With
-// kAnyResponder, it tries the listeners in turn until one has refused twice. Event loop thread
-// only.
+// kAnyResponder or a service, it tries the listeners in turn until one has refused twice. Event
+// loop thread only.
 #pragma once
 #include "api/client/client.h"
 #include "api/sockets/stream_bridge.h"

@@ -35,15 +35,17 @@ void report_failure(std::ostream& log, const api::PeerPort& to, Error error) {
 
 }  // namespace
 
-api::PortForwarder::Options forward_options(Node& node, std::ostream& log,
-                                            const api::PeerPort& to) {
-  return {.to = to,
-          .timeout = [&node, to] { return open_timeout(node, to.peer); },
-          .on_failed = [&log, to](const Error& error) { report_failure(log, to, error); },
-          .on_saturated =
-              [&log](const std::string& reason) {
-                log << "ginnel: forward: " << reason << "\n" << std::flush;
-              }};
+api::PortForwarder::Options forward_options(Node& node, std::ostream& log, const api::PeerPort& to,
+                                            bool is_service) {
+  return {
+      .to = to,
+      .timeout = [&node, to,
+                  is_service] { return is_service ? kOpenTimeout : open_timeout(node, to.peer); },
+      .on_failed = [&log, to](const Error& error) { report_failure(log, to, error); },
+      .on_saturated =
+          [&log](const std::string& reason) {
+            log << "ginnel: forward: " << reason << "\n" << std::flush;
+          }};
 }
 
 api::PortService::Options serve_options(Node& node, std::ostream& log, const Endpoint& to,

@@ -10,7 +10,8 @@
 
 namespace ginnel::apps {
 
-api::PortForwarder::Options forward_options(Node& node, std::ostream& log, const api::PeerPort& to);
+api::PortForwarder::Options forward_options(Node& node, std::ostream& log, const api::PeerPort& to,
+                                            bool is_service = false);
 // An empty `allow` allows all peers.
 api::PortService::Options serve_options(Node& node, std::ostream& log, const Endpoint& to,
                                         std::vector<PeerSpec> allow);

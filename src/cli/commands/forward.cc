@@ -12,6 +12,7 @@
 #include "cli/command.h"
 #include "cli/commands/nc.h"
 #include "cli/daemon.h"
+#include "cli/known_peers.h"
 #include "cli/other_networks.h"
 #include "cli/standard_streams.h"
 #include "config/config_file.h"
@@ -120,8 +121,12 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   auto running = start_forward_runtime(context, arguments);
   if (!running) return Fail(running.error());
   ForwardRuntime& state = **running;
+  bool is_to_service = false;
   Outcome known = retry_if_unknown_peer(context, arguments, [&]() -> Outcome {
-    if (is_any_target(remote.host) || state.node.diagnostics().path(remote.host).get()) return 0;
+    is_to_service = is_service(context, arguments, remote.host);
+    if (is_to_service || is_any_target(remote.host) ||
+        state.node.diagnostics().path(remote.host).get())
+      return 0;
     return Fail(Error{Errc::kUnknownPeer, "forward: no peer named " + remote.host, "ginnel peers"});
   });
   if (!known) return Fail(explain_unknown_target(context, arguments, remote.host, known.error()));
@@ -130,7 +135,7 @@ Outcome run_forward(Context& context, const Arguments& arguments) {
   const Endpoint bound = (*listener)->local();
   api::PortForwarder forwarder(
       *state.loop, state.client,
-      apps::forward_options(state.node, state.log, {remote.host, *remote.port}));
+      apps::forward_options(state.node, state.log, {remote.host, *remote.port}, is_to_service));
   forwarder.listen(*std::move(listener));
   state.log << "forward: " << bound.text() << " -> " << remote.host << ":" << *remote.port << "\n"
             << std::flush;
@@ -200,9 +205,10 @@ std::vector<Command> forward_commands() {
        .examples = {"ginnel forward 8080 bob:80", "ginnel forward 127.0.0.1:2222 bob:22"},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitInterrupted},
        .run = run_forward,
-       .notes = "Reaches a port that the peer publishes with `ginnel serve` or a program's "
-                "listen(), and otherwise a server on its host. For published ports, PEER may be "
-                "@any, or @any:KEY=VALUE for the nodes with an ACL tag."},
+       .notes =
+           "Reaches a port that the peer publishes with `ginnel serve` or a program's "
+           "listen(), and otherwise a server on its host. PEER may be a service. For published "
+           "ports, it may also be @any, or @any:KEY=VALUE for the nodes with an ACL tag."},
       {.name = "serve",
        .synopsis = "PORT",
        .summary = "Expose a local TCP port to peers",

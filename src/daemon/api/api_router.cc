@@ -209,6 +209,7 @@ void ApiRouter::resolve(const RoutedRequest& call) {
   const auto id = core.resolve(peer);
   doc::Resolved out{.id = id.value_or(Id())};
   if (!id) out.error = doc::CallError{id.error()};
+  out.service_tag = core.service_tag(peer);
   if (!is_any_target(peer) && !core.is_unresolvable(peer)) {
     if (!id) out.timeout = engine_.config().network.resolve_timeout;
     out.wait_reason = wait_reason(core, io::now(), peer).value_or("");

@@ -31,7 +31,7 @@ std::vector<std::string> dns_name_warnings(const NameTable::Sources& sources) {
       out.push_back(name + " is ignored, because this node needs that name to connect");
   }
   for (const auto& [name, target] : settings.aliases) {
-    if (!is_defined(target) && !sources.members.contains(target))
+    if (!wire::is_tag_target(target) && !is_defined(target) && !sources.members.contains(target))
       out.push_back(name + " points to " + target + ", which is not a known member or record");
   }
   return out;

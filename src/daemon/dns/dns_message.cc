@@ -70,7 +70,6 @@ ldns_rr* add_record(ldns_pkt* packet, ldns_pkt_section section, const Query& que
       record, owner.empty() ? new_field(LDNS_RDF_TYPE_DNAME, query.wire_name) : new_name(owner));
   ldns_rr_set_type(record, type);
   ldns_rr_set_class(record, static_cast<ldns_rr_class>(query.query_class));
-  ldns_rr_set_ttl(record, kTtlSeconds);
   ldns_pkt_push_rr(packet, section, record);
   return record;
 }
@@ -99,7 +98,9 @@ Owned<ldns_pkt> empty_response(const Query& query, Rcode rcode) {
 
 void add_answers(ldns_pkt* packet, const Query& query, const Response& response) {
   const auto add = [&](const std::string& owner, ldns_rr_type type, ldns_rdf* data) {
-    ldns_rr_push_rdf(add_record(packet, LDNS_SECTION_ANSWER, query, owner, type), data);
+    ldns_rr* const record = add_record(packet, LDNS_SECTION_ANSWER, query, owner, type);
+    ldns_rr_set_ttl(record, response.ttl_seconds);
+    ldns_rr_push_rdf(record, data);
   };
   const auto wants = [&](ldns_rr_type type) {
     return query.type == type || query.type == LDNS_RR_TYPE_ANY;

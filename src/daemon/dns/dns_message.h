@@ -16,6 +16,8 @@ inline constexpr std::size_t kQueryBytesMax = 2048;
 inline constexpr std::size_t kMessageBytesMax = 65'535;
 // Bounds how long resolvers cache an old address.
 inline constexpr std::uint32_t kTtlSeconds = 5;
+// The members of a service change with each deployment.
+inline constexpr std::uint32_t kServiceTtlSeconds = 1;
 
 enum class Transport : std::uint8_t { kUdp, kTcp };
 
@@ -57,6 +59,7 @@ struct Response {
   std::string alias_of{};  // CNAME; if set, the addresses belong to this name
   std::vector<Address> addresses{};
   std::string pointer{};  // PTR
+  std::uint32_t ttl_seconds = kTtlSeconds;
 };
 // Sets TC and omits the DNS records if they exceed the client's UDP limit.
 ByteVector write_response(const Query& query, const Response& response, Transport transport);

@@ -78,6 +78,8 @@ NameTable::NameTable(std::string_view network, Sources sources)
 }
 
 bool NameTable::set_member(const std::string& member_name, std::optional<Member> member) {
+  if (wire::is_tag_target(member_name))
+    return set_service(member_name, member.value_or(Member()).addresses);
   // Members choose their names, so they must not displace the administrator's.
   const std::string name = wire::canonical_dns_name(member_name);
   if (settings_.records.contains(name) || settings_.aliases.contains(name)) return false;
@@ -98,6 +100,19 @@ bool NameTable::set_member(const std::string& member_name, std::optional<Member>
   }
   names_[name] = std::move(member->addresses);
   return true;
+}
+
+bool NameTable::set_service(const std::string& tag, const std::vector<Address>& addresses) {
+  bool has_changed = false;
+  for (const auto& [alias, target] : settings_.aliases) {
+    if (target != tag) continue;
+    if (addresses.empty()) {
+      has_changed |= names_.erase(alias) > 0;
+    } else {
+      has_changed |= std::exchange(names_[alias], addresses) != addresses;
+    }
+  }
+  return has_changed;
 }
 
 void NameTable::remove_member(const std::string& name) {
@@ -137,7 +152,9 @@ NameTable::Names NameTable::check_names(bool includes_subdomains) const {
     }
   };
   for (const auto& [name, own] : settings_.records) add(name);
-  for (const auto& [name, target] : settings_.aliases) add(name);
+  for (const auto& [name, target] : settings_.aliases) {
+    if (!wire::is_tag_target(target)) add(name);  // a service's addresses may change meanwhile
+  }
   return out;
 }
 
@@ -204,6 +221,10 @@ bool NameTable::is_primary_name(const std::string& name, const Address& address)
   return found != pointers_.end() && found->second == name;
 }
 
+std::string_view NameTable::service_tag(const std::string& name) const {
+  return settings_.service_tag(key_of(name));
+}
+
 // A resolver may append the search domain to any name, but only a single label can be a member's.
 std::optional<std::string> NameTable::missing_member(const std::string& name) const {
   if (is_in_reverse_zone(name)) {
@@ -213,6 +234,7 @@ std::optional<std::string> NameTable::missing_member(const std::string& name) co
   const bool is_short = parent_domain(name) == search_domain();
   if (name == search_domain() || (is_short && is_reserved_name(name))) return std::nullopt;
   const std::string key = is_short ? name.substr(0, name.find('.')) : key_of(name);
+  if (!settings_.service_tag(key).empty()) return key;
   const auto alias = settings_.aliases.find(key);
   const std::string& member = alias == settings_.aliases.end() ? key : alias->second;
   if (names_.contains(member) || !wire::is_valid_name(member)) return std::nullopt;
@@ -224,6 +246,8 @@ std::optional<dns::Response> NameTable::lookup(const std::string& name) const {
   const auto alias = settings_.aliases.find(key);
   const bool is_alias = alias != settings_.aliases.end();
   if (const auto found = names_.find(key); found != names_.end()) {
+    if (is_alias && wire::is_tag_target(alias->second))
+      return dns::Response{.addresses = found->second, .ttl_seconds = dns::kServiceTtlSeconds};
     return dns::Response{.alias_of = is_alias ? full_name(alias->second) : "",
                          .addresses = found->second};
   }

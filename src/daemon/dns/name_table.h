@@ -21,6 +21,7 @@ class NameTable {
     bool is_self_chosen = false;  // no admin has assigned the name
   };
   struct Sources {
+    // By name. The members of a service make up one entry, under the service's tag.
     wire::DnsSettings::ByName<Member> members{};
     wire::DnsSettings settings{};
     std::vector<Prefix> overlay{};
@@ -30,7 +31,8 @@ class NameTable {
 
   NameTable(std::string_view network, Sources sources);
 
-  // Adds, replaces or, given nullopt, removes a member. Returns true if names() has changed.
+  // Adds, replaces or, given nullopt, removes an entry of Sources::members. Returns true if names()
+  // has changed.
   bool set_member(const std::string& member_name, std::optional<Member> member);
   // Sets whether a key of names() also resolves under search_domain().
   void set_short_name(const std::string& label, bool is_available);
@@ -59,11 +61,14 @@ class NameTable {
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
   // The full names that show whether the host's resolver applies the settings: all DNS records and
-  // aliases, and optionally one below each split domain and wildcard, which lookup() answers
-  // itself.
+  // aliases other than services, and optionally one below each split domain and wildcard, which
+  // lookup() answers itself.
   Names check_names(bool includes_subdomains) const;
 
-  // If `name` is unknown but could refer to a member, returns that member's name or address.
+  // Returns the tag if this full name is that of a service, and otherwise an empty string.
+  std::string_view service_tag(const std::string& name) const;
+  // If `name` is unknown but could refer to a member, returns that member's name or address. A
+  // service may always have further members, so for one it returns the service's name.
   std::optional<std::string> missing_member(const std::string& name) const;
   // Returns nullopt if another server must answer.
   std::optional<dns::Response> lookup(const std::string& name) const;
@@ -71,6 +76,7 @@ class NameTable {
   std::vector<Endpoint> split_resolvers(const std::string& name) const;
 
  private:
+  bool set_service(const std::string& tag, const std::vector<Address>& addresses);
   void remove_member(const std::string& name);
   void add_records();
   std::string key_of(const std::string& name) const;

@@ -35,6 +35,23 @@ TEST(NameTable, ResolvesKnownName) {
   EXPECT_EQ(response.addresses, std::vector{Address::v4(10, 66, 0, 3)});
 }
 
+TEST(NameTable, ServiceHasTheAddressesOfItsMembersAndAShortTtl) {
+  NameTable::Sources sources = test_sources();
+  sources.settings.aliases = {{"api", "role=api"}, {"*.apps.example", "role=api"}};
+  NameTable names("Home", sources);
+  const std::vector addresses{Address::v4(10, 66, 0, 3), Address::v4(10, 66, 0, 9)};
+  EXPECT_TRUE(names.set_member("role=api", NameTable::Member{addresses}));
+  EXPECT_FALSE(names.set_member("api", NameTable::Member{{Address::v4(10, 66, 0, 7)}}));
+  for (const char* name : {"api.home.ginnel.internal", "shop.apps.example"}) {
+    const dns::Response response = names.lookup(name).value();
+    EXPECT_EQ(response.addresses, addresses);
+    EXPECT_EQ(response.alias_of, "");
+    EXPECT_LT(response.ttl_seconds, dns::kTtlSeconds);
+  }
+  EXPECT_TRUE(names.set_member("role=api", std::nullopt));
+  EXPECT_TRUE(names.lookup("api.home.ginnel.internal").value().addresses.empty());
+}
+
 TEST(NameTable, NamesOnlyTheMissingMembersThatCouldChangeAnAnswer) {
   const NameTable names("Home", test_sources());
   const auto missing = [&](const std::string& name) {

@@ -1,6 +1,7 @@
 #include "daemon/overlay_dns/overlay_dns.h"
 
 #include "base/internet.h"
+#include "base/route_rule.h"
 #include "daemon/routing/network_planner.h"
 #include "io/clock.h"
 #include "node/client_dns.h"
@@ -31,6 +32,12 @@ void OverlayDns::open_relay() {
 // Hubs also know who holds the names of offline nodes, but publish only those of their peers.
 std::optional<NameTable::Member> OverlayDns::member(const std::string& name) const {
   const node::Node& node = engine_.node();
+  if (wire::is_tag_target(name)) {
+    NameTable::Member service;
+    for (const node::PeerRecord* record : node.service_members(name))
+      std::ranges::copy(record->addresses, std::back_inserter(service.addresses));
+    return service.addresses.empty() ? std::nullopt : std::optional(service);
+  }
   const auto holder = node.holder_of(name);
   if (!holder) return std::nullopt;
   if (holder->id == node.self().id) return NameTable::Member{holder->addresses};
@@ -45,8 +52,14 @@ std::optional<NameTable::Member> OverlayDns::member(const std::string& name) con
 void OverlayDns::invalidate() {
   names_.reset();
   peer_names_.clear();
-  for (const auto& [id, peer] : engine_.node().directory().peers())
+  tagged_.clear();
+  for (const std::string& tag : engine_.node().dns().service_tags()) tagged_[tag];
+  for (const auto& [id, peer] : engine_.node().directory().peers()) {
     peer_names_[id] = peer.record.name;
+    for (auto& [tag, ids] : tagged_) {
+      if (has_tag(peer.record.tags, tag)) ids.insert(id);
+    }
+  }
 }
 
 std::optional<std::set<std::string>> OverlayDns::update_peer(const Id& id) {
@@ -60,6 +73,11 @@ std::optional<std::set<std::string>> OverlayDns::update_peer(const Id& id) {
   std::set<std::string> out;
   if (before) out.insert(before.mapped());
   if (peer) out.insert(peer_names_[id] = peer->record.name);
+  for (auto& [tag, ids] : tagged_) {
+    const bool is_member = peer && has_tag(peer->record.tags, tag);
+    if (ids.erase(id) > 0 || is_member) out.insert(tag);
+    if (is_member) ids.insert(id);
+  }
   for (const std::string& name : out) {
     if (names_) names_->set_member(name, member(name));
   }
@@ -81,6 +99,7 @@ NameTable::Sources OverlayDns::sources() const {
   };
   add(node.self().name);
   for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) add(peer.name);
+  for (const std::string& tag : node.dns().service_tags()) add(tag);
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);

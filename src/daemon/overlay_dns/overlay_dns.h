@@ -31,7 +31,7 @@ class OverlayDns {
   // Call for PeerChanged. Returns the names that may now have another member(), or nullopt if
   // invalidate() is needed.
   std::optional<std::set<std::string>> update_peer(const Id& id);
-  // Returns nullopt if the name is not published.
+  // Takes a name or the tag of a service. Returns nullopt if it is not published.
   std::optional<NameTable::Member> member(const std::string& name) const;
   // Returns false while the hubs are asked for a member that `table` needs to answer for `name`.
   bool look_up(const NameTable& table, const std::string& name);
@@ -81,6 +81,7 @@ class OverlayDns {
   std::string answered_;           // the one whose queries are being resumed
   mutable std::optional<NameTable> names_;
   std::map<Id, std::string> peer_names_;             // as of the last update
+  std::map<std::string, std::set<Id>> tagged_;       // likewise, by the tag of each service
   std::optional<SplitMonitor> monitor_;              // needs the engine to be open
   std::optional<DnsRelay> relay_;                    // outlives the servers' queries
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address

@@ -3,7 +3,9 @@
 #include "base/internet.h"
 #include "base/printable.h"
 #include "daemon/routing/network_planner.h"
+#include "io/clock.h"
 #include "local_api/status/peers.h"
+#include "node/messaging/streams.h"
 #include "node/node.h"
 
 namespace ginnel::daemon {
@@ -35,11 +37,13 @@ std::string proxy_peer(const OverlayDns& overlay_dns, const std::string& host) {
   return names.missing_member(names.full_name(wire::canonical_dns_name(host))).value_or("");
 }
 
-tcp_switch::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
+tcp_switch::NameInfo look_up_proxy_name(node::Node& node, const OverlayDns& overlay_dns,
                                         const std::string& host) {
   if (const auto id = Id::parse(host)) return {.addresses = member_addresses(node, *id)};
   const NameTable& names = overlay_dns.names();
   const std::string name = wire::canonical_dns_name(host);
+  if (const std::string_view tag = names.service_tag(names.full_name(name)); !tag.empty())
+    return {.addresses = node.streams().service_addresses(io::now(), tag)};
   tcp_switch::NameInfo out{.addresses = names.addresses(name)};
   if (!out.addresses.empty() || name.find('.') == name.npos || names.lookup(name)) return out;
   out.resolvers = names.split_resolvers(name);

@@ -9,7 +9,7 @@ std::string proxy_peer(const OverlayDns& overlay_dns, const std::string& host);
 
 // Looks up a host name or Id for the proxy and `ginnel nc`. A name outside the network and its
 // split domains goes to the exit node, if there is one, and never to the host's resolver.
-tcp_switch::NameInfo look_up_proxy_name(const node::Node& node, const OverlayDns& overlay_dns,
+tcp_switch::NameInfo look_up_proxy_name(node::Node& node, const OverlayDns& overlay_dns,
                                         const std::string& host);
 
 }  // namespace ginnel::daemon

@@ -32,8 +32,9 @@ struct Resolved {
   std::optional<CallError> error;
   std::optional<Nanoseconds> timeout;  // how long an unknown name is worth waiting for
   std::string wait_reason;
+  std::string service_tag;  // set if the name is that of a service
   GINNEL_FIELDS((id, omit_null), (error, omit_null), (timeout, omit_null),
-                (wait_reason, omit_empty))
+                (wait_reason, omit_empty), (service_tag, omit_empty))
 };
 
 // POST /v1/served

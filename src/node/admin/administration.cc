@@ -62,6 +62,7 @@ Result<records::Member, Error> Administration::find_member(Instant now,
 }
 
 bool Administration::is_name_in_use(const std::string& name, const Id& except) const {
+  if (!names_->service_tag(name).empty()) return true;
   if (const auto holder = names_->holder_of(name); holder && holder->id.is_nil()) return true;
   return trust_.pins().holder_of_name(name).value_or(except) != except ||
          std::ranges::any_of(registry_.find_name(name), [&](const records::Member& member) {

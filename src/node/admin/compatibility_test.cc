@@ -11,6 +11,7 @@ namespace ginnel::node {
 namespace {
 
 constexpr std::uint8_t kVersionOf03 = 4;
+constexpr std::uint8_t kVersionOf04 = 5;
 
 class MixedReleases : public AdministeredNetwork {
  protected:
@@ -53,11 +54,12 @@ class MixedReleases : public AdministeredNetwork {
     node.on_frame = nullptr;
     return has_response;
   }
-  bool has_warned_of_an_old_release(const std::string& start) const {
+  bool has_warned_of_an_old_release(const std::string& start,
+                                    const std::string& release = "0.4") const {
     return std::ranges::any_of(hub_->events, [&](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
       return notice && notice->text.starts_with(start) &&
-             notice->text.ends_with("is older than 0.4");
+             notice->text.ends_with("is older than " + release);
     });
   }
   LocalIdentity enroll_without_starting(const std::string& token) {
@@ -178,19 +180,42 @@ TEST_F(MixedReleases, OldNodeIsRefusedAndReturnsByUpgrading) {
   EXPECT_FALSE(is_accepted(*node));
 }
 
-// Both levels accept the same versions at present, so the test has to set an older one.
-TEST_F(MixedReleases, RaiseEndsTheSessionsOfOldNodes) {
+// Release 0.4 cannot read a service, and would deny all traffic.
+TEST_F(MixedReleases, ServicesNeedTheLevelThatExcludesRelease04) {
   const LocalIdentity identity = enroll_without_starting(invite());
-  const auto node = connect(identity, wire::kWireVersion);
+  const auto node = connect(identity, kVersionOf04);
+  ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{2}));
+  wait(3s);
+  const records::Policy policy{.dns = {.aliases = {{"api", "role=api"}}}};
+  for (const auto confirm_timeout : {0s, 60s})
+    EXPECT_EQ(admin().apply_policy(now(), policy, confirm_timeout).error().code, Errc::kVersion);
   ASSERT_TRUE(is_accepted(*node));
-  at("hub").sessions().find(identity.id())->hello.set_negotiated({kVersionOf03});
-  raise_level();
+
+  ASSERT_TRUE(admin().raise_level(now()));
+  wait(3s);
   EXPECT_FALSE(is_accepted(*node));
+  EXPECT_TRUE(admin().apply_policy(now(), policy, 0s));
+  const auto again = connect(identity, kVersionOf04);
+  EXPECT_THAT(again->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
+  EXPECT_TRUE(has_warned_of_an_old_release("refused", "0.5"));
+  send_hello(*again, identity, wire::kWireVersion);
+  EXPECT_TRUE(is_accepted(*again));
+}
+
+TEST_F(MixedReleases, ServiceKeepsTheLevelWhenTheKeyThatRaisedItIsRemoved) {
+  appoint("bob");
+  ASSERT_TRUE(at("bob").admin().raise_level(now()));
+  wait(3s);
+  ASSERT_TRUE(admin().apply_policy(now(), {.dns = {.aliases = {{"api", "role=api"}}}}, 0s));
+  remove_admin("admin", "bob", {});
+  wait(5s);
+  EXPECT_LT(at("hub").authority().signed_level(), 3u);
+  EXPECT_EQ(at("hub").authority().level(), 3u);
 }
 
 // Both 0.3 and 0.4 write JOIN in version 4, so only the HELLO before it tells them apart.
 TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
-  const wire::Token token = *wire::parse_token(invite());
+  const wire::Token token = *wire::parse_token(invite({.uses = 2}));
   const auto join_as = [&](const char* name, std::uint8_t version) {
     const LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
     const ByteVector enrollment = records::encode(records::sign_enrollment(
@@ -207,8 +232,11 @@ TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
   EXPECT_THAT(join_as("old", kVersionOf03), ::testing::ElementsAre(wire::RejectCode::kVersion));
   EXPECT_TRUE(has_warned_of_an_old_release("refused to enroll"));
   const std::size_t members = at("hub").registry().members().size();
+  EXPECT_THAT(join_as("previous", kVersionOf04), ::testing::IsEmpty());
+  raise_level();
+  EXPECT_THAT(join_as("late", kVersionOf04), ::testing::ElementsAre(wire::RejectCode::kVersion));
   EXPECT_THAT(join_as("new", wire::kWireVersion), ::testing::IsEmpty());
-  EXPECT_EQ(at("hub").registry().members().size(), members + 1);
+  EXPECT_EQ(at("hub").registry().members().size(), members + 2);
 }
 
 }  // namespace

@@ -51,6 +51,15 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
     return Fail(
         Error{Errc::kConfigValue, "the policy is invalid: " + problem, hints::kCheckPolicySyntax});
   if (auto allowed = signer_.check_level(policy); !allowed) return allowed;
+  for (const auto& [name, target] : policy.dns.aliases) {
+    // A member that a stale hub has since let in under the name must not block other changes.
+    const bool is_new_service = wire::is_tag_target(target) && names_->service_tag(name).empty();
+    if (is_new_service && is_name_in_use(name, Id())) {
+      return Fail(Error{Errc::kNameTaken,
+                        "cannot name a service " + name + ": a member has that name",
+                        "rename or remove that member first, or choose another name"});
+    }
+  }
   if (confirm_timeout < 0s || confirm_timeout.count() > acl::kRollbackSecondsMax)
     return Fail(Error{Errc::kUsage, "the confirmation timeout must be at most 1h",
                       hints::kCheckPolicyOptions});

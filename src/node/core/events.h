@@ -95,6 +95,7 @@ struct StreamOpened {
   std::uint64_t call = 0;
   Result<StreamId, Error> stream;
   std::size_t early_bytes = 0;  // how much of the offered early data counts as written
+  bool is_selected = false;     // the peer was chosen among the listeners of `@any` or a service
 };
 // A peer is opening a stream. Accept or reject it through Node::streams().
 struct StreamIncoming {

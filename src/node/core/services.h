@@ -29,6 +29,12 @@ class NameResolver {
   virtual Result<Id, Error> resolve(std::string_view peer) const = 0;
   /// Whether resolve() will keep failing for this name, whichever nodes register later.
   virtual bool is_unresolvable(std::string_view peer) const = 0;
+  /// Returns the ACL tag if `peer` names a service in the policy, and otherwise an empty string.
+  /// resolve() fails for such a name. The result is valid until the policy changes.
+  virtual std::string_view service_tag(std::string_view peer) const = 0;
+  /// Returns up to 16 of the known nodes with the tag, which may include this one: those that a hub
+  /// lists as online or, if there are none, the others. Valid until the Directory changes.
+  virtual std::vector<const PeerRecord*> service_members(std::string_view tag) const = 0;
   /// The network's WireGuard clients. Those from ginnel.toml are not part of it.
   virtual const WgClientList& clients() const = 0;
   /// Whether the gateway of one of them reports it as online.

@@ -257,7 +257,7 @@ bool LeaseIssuer::is_name_free(const std::string& name, const Id& id,
                                const records::Invitation& terms) const {
   if (const auto holder = trust_.pins().holder_of_name(name))
     return *holder == id || (!terms.predecessors.empty() && *holder == terms.predecessors.back());
-  if (names_->clients().holder_of_name(name)) return false;
+  if (names_->clients().holder_of_name(name) || !names_->service_tag(name).empty()) return false;
   return !terms.name.empty() || !registry_.is_retired(name, id);
 }
 
@@ -279,6 +279,8 @@ bool LeaseIssuer::needs_bound_token(Instant now, const std::string& name, const 
 std::optional<Rejection> LeaseIssuer::check_name(Instant now, const std::string& name, const Id& id,
                                                  const records::Invitation& terms) const {
   if (!is_name_free(name, id, terms)) {
+    if (!names_->service_tag(name).empty())
+      return Rejection{RejectCode::kNameTaken, "the name belongs to a service"};
     const bool is_in_use =
         trust_.pins().holder_of_name(name) || names_->clients().holder_of_name(name);
     return Rejection{

@@ -153,6 +153,13 @@ void MessageSender::route(Instant now, Parcel& parcel) {
 // Returns false, leaving the parcel unchanged, if it must wait.
 bool MessageSender::try_route(Instant now, Parcel& parcel) {
   if (parcel.is_to_subscribers()) return try_publish(now, parcel);
+  // Decided only now, since the call may have started before the policy arrived.
+  parcel.is_to_service = parcel.is_call() && !names_->service_tag(parcel.peer_text).empty();
+  if (parcel.is_to_service) {
+    parcel.retry_until = std::max(parcel.retry_until, parcel.started_at + kDiscoveryGrace);
+    // An outbox takes the name for one node's, but no member gets the message before this one.
+    parcel.durable.label = parcel.durable.after = 0;
+  }
   if (parcel.is_to_any()) return try_route_to_any(now, parcel);
   const auto peer = names_->resolve(parcel.peer_text);
   // An unknown peer may register in time, but an ambiguous name stays ambiguous.
@@ -186,8 +193,8 @@ bool MessageSender::try_route_to_any(Instant now, Parcel& parcel) {
     if (auto denial = subscriptions_.denial(parcel.peer_text, key)) {
       parcel.rejection = std::move(denial);
     } else if (!parcel.rejection || parcel.rejection->remedy == Remedy::kAllowService) {
-      parcel.rejection =
-          no_listener_error("any reachable node" + with_tag_of(parcel.peer_text), key);
+      parcel.rejection = no_listener_error(
+          "any reachable node" + subscriptions_.with_tag_of(parcel.peer_text), key);
       if (parcel.peer_text != kAnyAlias)
         parcel.rejection->set_hint("check the tag, and that a node with it listens on the channel");
     }

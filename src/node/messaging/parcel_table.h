@@ -28,11 +28,12 @@ struct Outgoing {
   // Of the latest attempt. If the caller sets it, the parcel skips name resolution and needs an
   // existing session.
   Id peer = {};
-  std::string headers = {};  // of a call, as a header block
+  std::string headers = {};    // of a call, as a header block
+  bool is_to_service = false;  // `peer_text` named a service when the call was last routed
 
   static Outgoing reply(const IncomingParcel& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
-  bool is_to_any() const { return is_call() && is_any_target(peer_text); }
+  bool is_to_any() const { return is_call() && (is_to_service || is_any_target(peer_text)); }
   bool is_to_subscribers() const { return kind == Kind::kPublished && peer_text.empty(); }
   // See wire::ParcelHeader.
   bool is_transient() const {

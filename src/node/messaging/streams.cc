@@ -90,7 +90,7 @@ void Streams::open(Instant now, std::uint64_t call, std::string_view peer, std::
         StreamOpened{call, Fail(Error{Errc::kWouldBlock, "too many streams are being opened",
                                       "wait for some to complete"})});
   }
-  const bool is_any = is_any_target(peer);
+  const bool is_any = is_any_target(peer) || !names_->service_tag(peer).empty();
   const Nanoseconds grace = is_any ? kStreamListenerGrace : config_.resolve_timeout;
   PendingOpen pending{
       std::string(peer), std::string(channel), now + timeout, now + std::min(timeout, grace), {}};
@@ -149,8 +149,8 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
   if (!result && it->second.id) retire(*it->second.id);
   const auto early_bytes = static_cast<std::size_t>(
       result && !result->is_local ? streams_.at(*result).bytes_written : 0);
-  (void)take_pending_open(it);
-  emit(StreamOpened{call, std::move(result), early_bytes});
+  const bool is_selected = take_pending_open(it).search.has_value();
+  emit(StreamOpened{call, std::move(result), early_bytes, is_selected});
 }
 
 // Ends the open, unless there is something else to try: this node's own port, the host of a peer
@@ -172,9 +172,12 @@ std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending
   const ListenerSearch& search = *pending.search;
   const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
   auto candidates = subscriptions_.candidates(now, pending.peer_text, key);
-  std::erase_if(candidates, [&](const auto& node) {
+  const auto is_excluded = [&](const auto& node) {
     return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
-  });
+  };
+  std::erase_if(candidates, is_excluded);
+  if (candidates.empty()) candidates = service_hosts(pending);
+  std::erase_if(candidates, is_excluded);
   if (candidates.empty()) return std::nullopt;
   return subscriptions_.choose(now, key, candidates, [&](Selector<Id>::Candidate& node) {
     const int timeouts =
@@ -220,7 +223,7 @@ Error Streams::no_stream_listener_error(Instant now, const PendingOpen& pending)
   if (!known) return known.error();
   if (auto denial = subscriptions_.denial(pending.peer_text, key)) return *std::move(denial);
   return {Errc::kNotServed,
-          "no other reachable node" + with_tag_of(pending.peer_text) +
+          "no other reachable node" + subscriptions_.with_tag_of(pending.peer_text) +
               " accepts streams on channel " + pending.channel,
           ""};
 }
@@ -275,6 +278,11 @@ void Streams::retry_pending_opens(Instant now) {
   std::vector<std::pair<std::uint64_t, Error>> failed;
   for (auto& [call, pending] : pending_opens_) {
     std::optional<Error> error;
+    // The open may have started before the policy arrived.
+    if (!pending.search && !pending.peer && !names_->service_tag(pending.peer_text).empty()) {
+      early_bytes_kept_ -= std::exchange(pending.early_data, {}).size();
+      pending.search = ListenerSearch{};
+    }
     if (pending.search && pending.search->review_at <= now) error = review_listener(now, pending);
     if (!error && !pending.id) error = try_open(now, pending);
     if (!error) send_early_data(pending);

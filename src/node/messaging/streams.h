@@ -28,6 +28,7 @@ class Streams : Component {
   Streams(const NodeContext& node, MessageIds& ids, Subscriptions& subscriptions)
       : Component(node),
         names_(node.services.names),
+        directory_service_(node.services.directory),
         opener_(node.services.opener),
         acl_(node.services.acl),
         ids_(ids),
@@ -44,6 +45,9 @@ class Streams : Component {
   // writes what follows StreamOpened::early_bytes.
   void offer_early_data(std::uint64_t call, std::uint64_t offset, ConstBytes data);
   void cancel(std::uint64_t call);
+  // For a caller that connects by address. Returns the addresses of the members of a service in the
+  // order in which to try them: IPv4 first, and starting with the member whose turn it is.
+  std::vector<Address> service_addresses(Instant now, std::string_view tag);
   // StreamIncoming is emitted only for subscribed channels.
   void subscribe(std::string_view channel);
   void unsubscribe(std::string_view channel);
@@ -133,10 +137,12 @@ class Streams : Component {
   void fail_stream(const StreamId& id, Stream& stream, const Error& reason);
   bool is_served(const std::string& channel) const;
   bool open_own_port(std::uint64_t call);
+  std::vector<ChannelDirectory::Listener> service_hosts(const PendingOpen& pending);
   bool retry_by_address(std::uint64_t call);
   Result<StreamId, Error> connect_locally(const Id& caller, const std::string& channel);
 
   Service<NameResolver> names_;
+  Service<DirectoryService> directory_service_;
   Service<SessionOpener> opener_;
   Service<ChannelAcl> acl_;
   MessageIds& ids_;

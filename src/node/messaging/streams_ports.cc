@@ -11,6 +11,31 @@ bool Streams::is_served(const std::string& channel) const {
   return serves_host_ports_ || is_published(port->port);
 }
 
+// A host's own servers are not advertised, so any member of a service may have one on the port.
+std::vector<ChannelDirectory::Listener> Streams::service_hosts(const PendingOpen& pending) {
+  const std::string tag(names_->service_tag(pending.peer_text));
+  if (tag.empty() || !wire::published_port(pending.channel)) return {};
+  directory_service_->look_up(directory::tag_key(tag));
+  std::vector<ChannelDirectory::Listener> out;
+  for (const PeerRecord* member : names_->service_members(tag)) out.push_back({member->id});
+  return out;
+}
+
+std::vector<Address> Streams::service_addresses(Instant now, std::string_view tag) {
+  std::vector<const PeerRecord*> members = names_->service_members(tag);
+  if (members.empty()) return {};
+  std::vector<ChannelDirectory::Listener> nodes;
+  for (const PeerRecord* member : members) nodes.push_back({member->id});
+  const Id best = subscriptions_.choose(now, {KcpStreamKind::kStream, std::string(tag)}, nodes,
+                                        [](Selector<Id>::Candidate&) {});
+  std::rotate(members.begin(), std::ranges::find(members, best, &PeerRecord::id), members.end());
+  std::vector<Address> out;
+  for (const PeerRecord* member : members)
+    out.insert(out.end(), member->addresses.begin(), member->addresses.end());
+  std::stable_partition(out.begin(), out.end(), std::mem_fn(&Address::is_v4));
+  return out;
+}
+
 // Compatibility with 0.4: it connects only the streams by address to the servers of its host. They
 // cannot come first, because it would prefer those servers to a published port.
 bool Streams::retry_by_address(std::uint64_t call) {

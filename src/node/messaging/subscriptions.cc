@@ -14,8 +14,12 @@ bool is_advertised(const KcpStreamKey& key) { return !is_reserved_channel(key.ch
 
 }  // namespace
 
-std::string with_tag_of(std::string_view target) {
-  const std::string_view tag = tag_of_any_target(target);
+std::string_view Subscriptions::tag_of(std::string_view target) const {
+  return is_any_target(target) ? tag_of_any_target(target) : names_->service_tag(target);
+}
+
+std::string Subscriptions::with_tag_of(std::string_view target) const {
+  const std::string_view tag = tag_of(target);
   return tag.empty() ? "" : " with tag " + std::string(tag);
 }
 
@@ -80,12 +84,13 @@ std::vector<ChannelDirectory::Listener> Subscriptions::candidates(Instant now,
                                                                   std::string_view target,
                                                                   const KcpStreamKey& key) const {
   auto out = consumers(key);
+  const std::string_view tag = tag_of(target);
   std::erase_if(out, [&](const ChannelDirectory::Listener& node) {
     if (liveness(now, node.id) == Liveness::kGone) return true;
     if (target == kAnyAlias) return false;
     const Peer* peer = directory_.find(node.id);
     const PeerRecord* record = node.id == self_.id ? &self_ : peer ? &peer->record : nullptr;
-    return !record || !has_tag(record->tags, tag_of_any_target(target));
+    return !record || !has_tag(record->tags, tag);
   });
   // The first candidate wins a tie, so many nodes that each make one call would all choose the same
   // listener. Each node therefore starts at a position that depends on its Id.
@@ -97,7 +102,7 @@ std::vector<ChannelDirectory::Listener> Subscriptions::candidates(Instant now,
 // The watch of a channel lists its subscribers whatever the rules allow, so this needs no lookup in
 // a large network either. The error names none of them, just as listeners() omits them.
 std::optional<Error> Subscriptions::denial(std::string_view target, const KcpStreamKey& key) const {
-  const std::string_view tag = tag_of_any_target(target);
+  const std::string_view tag = tag_of(target);
   bool has_denied_listener = false;
   for (const auto& listener : channels_->listeners(target.empty() ? key : consumer_key(key))) {
     const Peer* peer = directory_.find(listener.id);

@@ -23,6 +23,7 @@ class Subscriptions : Component {
  public:
   explicit Subscriptions(const NodeContext& node)
       : Component(node),
+        names_(node.services.names),
         admission_(node.services.admission),
         acl_(node.services.acl),
         channels_(node.services.channels) {}
@@ -39,7 +40,7 @@ class Subscriptions : Component {
   // Like listeners(), but fails with kHubUnreachable if the result would be a guess.
   Result<std::vector<Id>, Error> known_listeners(Instant now, const KcpStreamKey& kcp_stream) const;
   // Returns kDenied if other nodes listen on the channel, but the access rules exclude all of them.
-  // `target` is kAnyAlias, perhaps with a tag, or empty for a published message.
+  // `target` is as for candidates(), or empty for a published message.
   std::optional<Error> denial(std::string_view target, const KcpStreamKey& key) const;
   ChannelDirectory::Coverage coverage(Instant now, const KcpStreamKey& kcp_stream) const {
     return channels_->coverage(now, kcp_stream);
@@ -47,7 +48,10 @@ class Subscriptions : Component {
 
   // --- @any
 
-  // Returns the consumers that have the tag of `target`, if it has one, and are not gone.
+  // Returns " with tag KEY=VALUE", or an empty string if the target has no tag.
+  std::string with_tag_of(std::string_view target) const;
+  // Returns the consumers that have the tag of `target`, if it has one, and are not gone. `target`
+  // is kAnyAlias, perhaps with a tag, or the name of a service.
   std::vector<ChannelDirectory::Listener> candidates(Instant now, std::string_view target,
                                                      const KcpStreamKey& key) const;
   // Returns what is known about the node's health.
@@ -81,8 +85,10 @@ class Subscriptions : Component {
   std::vector<ChannelDirectory::Listener> lookup(const KcpStreamKey& listed,
                                                  const KcpStreamKey& kcp_stream) const;
 
+  std::string_view tag_of(std::string_view target) const;
   Liveness liveness(Instant now, const Id& node) const;
 
+  Service<NameResolver> names_;
   Service<AdmissionPolicy> admission_;
   Service<ChannelAcl> acl_;
   Service<ChannelDirectory> channels_;
@@ -93,8 +99,6 @@ class Subscriptions : Component {
   Selector<Id> selector_;
 };
 
-// Returns " with tag KEY=VALUE", or an empty string if the target has no tag.
-std::string with_tag_of(std::string_view target);
 Error bad_channel_error();
 Error clock_conflict_error(const Id& listener);
 Error unknown_listeners_error(const std::string& channel);

@@ -4,11 +4,15 @@
 
 #include "base/peer_spec.h"
 #include "base/problem_ids.h"
+#include "base/route_rule.h"
 #include "proto/acl/policy.h"
 #include "proto/wire/fields.h"
 
 namespace ginnel::node {
 namespace {
+
+// With two addresses each, they make a DNS answer as large as that of a DNS record.
+constexpr std::size_t kServiceMembersMax = wire::DnsSettings::kAddressesMax / 2;
 
 // No node can have such a name, so a call need not wait for one to appear.
 bool is_mistaken_selector(std::string_view peer) {
@@ -38,9 +42,49 @@ std::optional<NameHolder> PeerResolver::holder_of(std::string_view name) const {
   return NameHolder{pin->provenance.id, pin->addresses};
 }
 
+std::string_view PeerResolver::service_tag(std::string_view peer) const {
+  const wire::DnsSettings& dns = rules_.policy().dns;
+  if (dns.aliases.empty() || peer.starts_with('@')) return "";
+  const std::string name =
+      wire::canonical_dns_name(PeerSpec::parse(peer, config_.network_name).name);
+  return dns.service_tag(dns.aliases.contains(name) ? name : dns.wildcard_for(name));
+}
+
+// Each node starts after its own Id, so that the clients of a service spread over its members.
+std::vector<Id> PeerResolver::find_tagged(std::string_view tag, bool is_online) const {
+  std::vector<Id> out;
+  if (is_online && has_tag(self_.tags, tag)) out.push_back(self_.id);
+  const auto& peers = directory_.peers();
+  auto next = peers.upper_bound(self_.id);
+  for (std::size_t left = peers.size(); left > 0 && out.size() < kServiceMembersMax; --left) {
+    if (next == peers.end()) next = peers.begin();
+    const auto& [id, peer] = *next++;
+    if (peer.is_online() == is_online && has_tag(peer.record.tags, tag) &&
+        admission_.is_allowed(id))
+      out.push_back(id);
+  }
+  return out;
+}
+
+// While the hubs are down, no member is listed as online, but direct paths still work.
+std::vector<const PeerRecord*> PeerResolver::service_members(std::string_view tag) const {
+  std::vector<const PeerRecord*> out;
+  for (const bool is_online : {true, false}) {
+    for (const Id& id : find_tagged(tag, is_online)) {
+      if (id == self_.id) {
+        out.push_back(&self_);
+      } else if (admission_.verify(id)) {
+        out.push_back(&directory_.find(id)->record);
+      }
+    }
+    if (!out.empty()) break;
+  }
+  return out;
+}
+
 bool PeerResolver::is_unresolvable(std::string_view peer) const {
   if (peer == kMasterAlias) return identity_.uses_shared_secret();
-  if (is_mistaken_selector(peer)) return true;
+  if (is_mistaken_selector(peer) || !service_tag(peer).empty()) return true;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const auto holder = holder_of(spec.name);
   return (holder && holder->id.is_nil()) || spec.has_foreign_domain();
@@ -55,6 +99,8 @@ bool PeerResolver::look_up(const Address& address) const {
 }
 
 bool PeerResolver::look_up(std::string_view peer) const {
+  if (const std::string_view tag = service_tag(peer); !tag.empty())
+    return directory_service_->look_up(directory::tag_key(std::string(tag)));
   if (peer.starts_with('@') || is_unresolvable(peer)) return false;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   if (spec.address) return look_up(*spec.address);
@@ -73,6 +119,10 @@ Result<Id, Error> PeerResolver::resolve(std::string_view peer) const {
   if (is_mistaken_selector(peer)) {
     return Fail(Error{Errc::kUnknownPeer, "no peer named " + std::string(peer),
                       "to select a node by its ACL tag, use @any:KEY=VALUE"});
+  }
+  if (!service_tag(peer).empty()) {
+    return Fail(Error{Errc::kUnknownPeer, std::string(peer) + " is a service, not a single node",
+                      "a service takes only connections, requests and acknowledged messages"});
   }
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   const auto holder = holder_of(spec.name);

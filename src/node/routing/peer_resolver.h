@@ -29,16 +29,20 @@ class PeerResolver final : Component, public NameResolver {
   std::optional<NameHolder> holder_of(std::string_view name) const override;
   Result<Id, Error> resolve(std::string_view peer) const override;
   bool is_unresolvable(std::string_view peer) const override;
+  std::string_view service_tag(std::string_view peer) const override;
+  std::vector<const PeerRecord*> service_members(std::string_view tag) const override;
   const WgClientList& clients() const override { return wg_clients_.clients(); }
   bool is_reported_online(const WgClientList::Client& client) const override {
     return routes_.is_reported_online(client);
   }
 
-  // Returns true while the hubs are being asked for `peer`, which is unknown.
+  // Returns true while the hubs are being asked for `peer`, which is unknown or a service.
   bool look_up(std::string_view peer) const;
   bool look_up(const Address& address) const;
 
  private:
+  std::vector<Id> find_tagged(std::string_view tag, bool is_online) const;
+
   Service<DirectoryService> directory_service_;
   const LocalIdentity& identity_;
   const TrustStore& trust_;

@@ -32,6 +32,8 @@ struct FakeServices final : NameResolver,
   std::optional<NameHolder> holder_of(std::string_view) const override { return {}; }
   bool is_reported_online(const WgClientList::Client&) const override { return false; }
   bool is_unresolvable(std::string_view) const override { return false; }
+  std::string_view service_tag(std::string_view) const override { return ""; }
+  std::vector<const PeerRecord*> service_members(std::string_view) const override { return {}; }
   Session* ensure_session(Instant, const Id& id) override { return sessions.find(id); }
   Session* ensure_background_session(Instant, const Id& id) override { return sessions.find(id); }
   Session* create_session(Instant, const crypto::SessionPublic& key) override {

@@ -66,6 +66,16 @@ std::string rule_problem(const NetworkPolicy& policy) {
   return "";
 }
 
+// No member can hold the name of a service, so such a selector would silently match nothing.
+std::string service_problem(const NetworkPolicy& policy) {
+  for (const PrincipalSelector& selector : policy.selectors()) {
+    const std::string_view tag = policy.dns.service_tag(selector.text);
+    if (selector.kind == SelectorKind::kName && !tag.empty())
+      return selector.text + " is a service; select its nodes with " + std::string(tag);
+  }
+  return "";
+}
+
 std::string group_problem(const NetworkPolicy& policy) {
   for (const Group& group : policy.groups) {
     if (has_kind(group.members, SelectorKind::kSameOwner)) return kMisplacedSameOwner;
@@ -139,7 +149,8 @@ std::string test_problem(const NetworkPolicy& policy) {
 std::string NetworkPolicy::problem() const {
   if (std::max(rules.size(), groups.size()) > kRulesMax) return "more than 256 rules or groups";
   if (const std::string text = dns.problem(); !text.empty()) return "dns: " + text;
-  for (const auto check : {rule_problem, group_problem, route_problem, test_problem}) {
+  for (const auto check :
+       {rule_problem, service_problem, group_problem, route_problem, test_problem}) {
     if (std::string text = check(*this); !text.empty()) return text;
   }
   return wire::to_bytes(*this).empty() ? "larger than 80 KiB when encoded" : "";
@@ -211,7 +222,7 @@ std::set<std::string> NetworkPolicy::names() const {
     if (selector.kind == SelectorKind::kName) out.insert(selector.text);
   }
   for (const auto& [alias, target] : dns.aliases) {
-    if (!dns.records.contains(target)) out.insert(target);
+    if (!dns.records.contains(target) && !wire::is_tag_target(target)) out.insert(target);
   }
   return out;
 }

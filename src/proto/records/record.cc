@@ -200,10 +200,12 @@ Level required_level(const Body& body) {
   constexpr Level kOwnerSelectorsLevel = 2;
   constexpr Level kWgProfileLevel = 2;
   constexpr Level kDnsWildcardsLevel = 2;
+  constexpr Level kServicesLevel = 3;
   if (std::holds_alternative<WgProfile>(body)) return kWgProfileLevel;
   const auto* pending = std::get_if<PendingPolicy>(&body);
   const Policy* policy = pending ? &pending->policy : std::get_if<Policy>(&body);
   if (!policy) return kBaseLevel;
+  if (!policy->dns.service_tags().empty()) return kServicesLevel;
   if (policy->dns.has_wildcards()) return kDnsWildcardsLevel;
   const auto is_new = [](const acl::PrincipalSelector& selector) {
     using Kind = acl::PrincipalSelector::Kind;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/internet.h"
+#include "base/route_rule.h"
 #include "crypto/sign.h"
 #include "proto/wire/fields.h"
 #include "proto/wire/signing.h"
@@ -95,10 +96,12 @@ std::string dns_value_problem(const DnsSettings&, const std::vector<Address>& ad
 }
 
 std::string dns_value_problem(const DnsSettings& settings, const std::string& target) {
+  if (is_tag_target(target))
+    return is_selector(target) && target.size() <= UINT8_MAX ? "" : "write a tag as KEY=VALUE";
   if (is_wildcard(target)) return "the target cannot be a wildcard";
   if (settings.records.contains(target)) return "";
   if (is_valid_name(target) && !settings.aliases.contains(target)) return "";
-  return "the target must be a member's short name or a record";
+  return "the target must be a member's short name, a record or a tag";
 }
 
 // Loopback and the nodes' own DNS port would send queries around in a loop.
@@ -178,6 +181,20 @@ bool DnsSettings::has_wildcards() const {
     return first != table.end() && is_wildcard(first->first);
   };
   return has_one(records) || has_one(aliases);
+}
+
+std::string_view DnsSettings::service_tag(std::string_view name) const {
+  const auto found = aliases.find(name);
+  return found != aliases.end() && is_tag_target(found->second) ? std::string_view(found->second)
+                                                                : "";
+}
+
+std::set<std::string> DnsSettings::service_tags() const {
+  std::set<std::string> out;
+  for (const auto& [name, target] : aliases) {
+    if (is_tag_target(target)) out.insert(target);
+  }
+  return out;
 }
 
 // RFC 4592 section 3.3.1: only the wildcard below the closest encloser, which is the longest

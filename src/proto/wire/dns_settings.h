@@ -6,6 +6,7 @@
 //   split         count u16le; each: domain text8, count u8, endpoints
 #pragma once
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,12 +29,16 @@ struct DnsSettings {
   using ByName = std::map<std::string, T, std::less<>>;
 
   ByName<std::vector<Address>> records{};
-  ByName<std::string> aliases{};          // the target is a member or a DNS record
+  ByName<std::string> aliases{};          // the target is a member, a DNS record or an ACL tag
   ByName<std::vector<Endpoint>> split{};  // resolvers, in order of preference
 
   // Describes the first violated constraint. Empty if the settings are valid.
   std::string problem() const;
   bool has_wildcards() const;
+  // A *service* is an alias whose target is an ACL tag. Returns the tag if `name` is a key of
+  // `aliases` and a service, and otherwise an empty string.
+  std::string_view service_tag(std::string_view name) const;
+  std::set<std::string> service_tags() const;
   // The wildcard DNS record or alias that answers for the full name `name`, as in RFC 4592.
   // Empty if there is none, which includes all names that have an entry of their own.
   std::string wildcard_for(std::string_view name) const;
@@ -42,6 +47,8 @@ struct DnsSettings {
 
 inline bool is_absolute_name(std::string_view name) { return name.find('.') != name.npos; }
 inline bool is_wildcard(std::string_view name) { return name.starts_with("*."); }
+// Returns true if the target of an alias is KEY=VALUE, which keeps its case.
+inline bool is_tag_target(std::string_view target) { return target.find('=') != target.npos; }
 // Removes the first label. Empty if there is no other.
 std::string_view parent_domain(std::string_view name);
 // Returns true if `name` is `domain` or lies below it.

@@ -8,13 +8,17 @@ std::string format_rule_count(const acl::Rules& rules) {
   return std::to_string(rules.size()) + (rules.size() == 1 ? " access rule" : " access rules");
 }
 
-// Other selectors match no node, or possibly all of them.
-std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::Principal& self) {
+// Other selectors match no node, or possibly all of them. Of all nodes, the members of services are
+// watched, since /etc/hosts must follow their changes without a query.
+std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::Principal& self,
+                                           const wire::DnsSettings& dns) {
   using Kind = acl::PrincipalSelector::Kind;
   std::vector<directory::Key> out;
+  bool reaches_all = rules.empty();
   for (const acl::Rule& rule : rules) {
     if (!acl::any_matches(rule.from, self)) continue;
     for (const acl::PrincipalSelector& to : rule.to) {
+      reaches_all |= to.kind == Kind::kAny;
       if (to.kind == Kind::kTag) out.push_back(directory::tag_key(to.text));
       if (to.kind == Kind::kName) out.push_back(directory::name_key(to.text));
       if (to.kind == Kind::kId) out.push_back(directory::id_key(to.id));
@@ -24,6 +28,8 @@ std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::P
         out.push_back(directory::owner_key(to.text.substr(acl::kOwnerPrefix.size())));
     }
   }
+  if (!reaches_all) return out;
+  for (const std::string& tag : dns.service_tags()) out.push_back(directory::tag_key(tag));
   return out;
 }
 
@@ -84,7 +90,7 @@ void NetworkRules::refresh(Instant now) {
   out_.forwarding_changed();
 
   const acl::Principal self_before = std::exchange(own_principal_, principal_of(self_));
-  directory_service_->set_reachable(now, reachable_keys(active_, own_principal_));
+  directory_service_->set_reachable(now, reachable_keys(active_, own_principal_, policy_.dns));
   assigned_routes_ = policy_.routes_for(own_principal_);
   routes_.handle_network_policy(now, policy_);
   // While an unreadable record blocks the node, its rules stay the same when the missing records
