@@ -406,19 +406,40 @@ TEST_P(TriangleTrials, FullPathCostsLittle) {
   EXPECT_LT(relayed_bytes_[alice_], tcp_->received_bytes() / 50);
 }
 
-// The direct path is policed, which is a reason for trials, and the relay is twice as wide.
-TEST_P(TriangleTrials, WiderRelayMustBeWorthItsCost) {
-  start({.delay = 15ms}, {.delay = 100ms, .rate_bits = 4'000'000, .queue_bytes = 200'000});
-  network_.node(alice_)->change_settings({.port_search = false});
-  network_.node(bob_)->change_settings({.port_search = false});
-  run(2s);
-  link(alice_, bob_).set_filter(std::bind_front(&FlowPolicer::admit, &policer_));
-  run(2s);
-  policer_.police_known_flows(2'000'000);
-  start_tcp();
+// The direct path is policed, which is a reason for trials. The relay has 400 ms instead of 30.
+class TriangleFarRelay : public TriangleTrials {
+ protected:
+  void start_policed(std::uint64_t direct_bits, std::uint64_t relay_bits) {
+    start({.delay = 15ms}, {.delay = 100ms, .rate_bits = relay_bits, .queue_bytes = 200'000});
+    network_.node(alice_)->change_settings({.port_search = false});
+    network_.node(bob_)->change_settings({.port_search = false});
+    run(2s);
+    link(alice_, bob_).set_filter(std::bind_front(&FlowPolicer::admit, &policer_));
+    run(2s);
+    policer_.police_known_flows(direct_bits);
+    start_tcp();
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, TriangleFarRelay, seeds(sweep_size(1, 4)));
+
+TEST_P(TriangleFarRelay, TwiceTheRateIsNotWorthIt) {
+  start_policed(2'000'000, 4'000'000);
   EXPECT_EQ(run(60s), 0);
   connect_relay(hub_, {.delay = 15ms, .rate_bits = 4'000'000, .queue_bytes = 60'000});
   EXPECT_LE(time_to("hub"), 60);
+}
+
+TEST_P(TriangleFarRelay, FiveTimesTheRateIsTriedOutAndLeft) {
+  start_policed(400'000, 2'000'000);
+  EXPECT_LE(time_to("hub"), 60);
+  EXPECT_LE(time_to(""), 60);
+}
+
+// The policer's burst makes the direct path look wide to a train, so the traffic visits it at
+// times.
+TEST_P(TriangleFarRelay, FortyTimesTheRateIsWorthIt) {
+  start_policed(250'000, 10'000'000);
+  EXPECT_GT(tcp_rate(120s), 10 * 250'000);
 }
 
 // The provider's route for the flows that exist gets worse, in one direction.

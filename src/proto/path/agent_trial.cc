@@ -172,7 +172,7 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
     if (route.path == active_->path || option.health != Health::kAlive) continue;
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
-    if (relay && !is_worth_moving(now, *relay, Trial::kLongTrainGain)) continue;
+    if (relay && !is_worth_moving(now, *relay, option.capacity / rate)) continue;
     if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
@@ -226,13 +226,17 @@ void PathAgent::handle_trial_result(Instant now, const TrialResult& result) {
   // Moderate traffic gets a slow train. If the path keeps up with it, the result is only a lower
   // bound. Taken for the capacity, it would lose to the peak of an earlier transfer on the path in
   // use.
-  const bool is_lower_bound = plan.goal == TrialPlan::Goal::kMeasure &&
-                              *result.rate >= kUnfilledRatio * Trial::kLongTrainGain * plan.rate;
+  const bool is_unfilled = *result.rate >= kUnfilledRatio * Trial::kLongTrainGain * plan.rate;
+  const bool is_lower_bound = plan.goal == TrialPlan::Goal::kMeasure && is_unfilled;
   const double known = tried->monitor.estimate(now).capacity;
   tried->monitor.set_capacity(now, is_lower_bound ? std::max(known, *result.rate) : *result.rate);
   // If the traffic has moved during the trial, the winner has beaten a path that is not in use.
   if (!result.is_better || !active_ || active_->path != trial->compared_with) return;
-  if (route.path != kSocket && !is_worth_moving(now, *tried, *result.rate / plan.rate)) return;
+  // Only the traffic itself can measure a relay that the train has not filled. It returns if the
+  // gain is then too small.
+  if (route.path != kSocket && !is_unfilled &&
+      !is_worth_moving(now, *tried, *result.rate / plan.rate))
+    return;
   unsaturated_at_ = now;
   ramping_until_ = now + kRampUpTime;
   explanation_.record(Verdict::kMoreCapacity);
