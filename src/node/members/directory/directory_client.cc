@@ -26,7 +26,6 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
   started_at_ = now;
   cache_.load(stored.directory);
   for (const auto& [id, parts] : cache_.entries()) {
-    if (config_.hub) awaited_.insert(id);
     // A router or relay may be cached without ever having been used.
     const bool is_global = parts.profile && parts.profile->is_global;
     if (!is_global) watches_.keep(id);
@@ -34,10 +33,11 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
   // The cache does not cover everything, so the network was large when this node last ran.
   if (!cache_.entries().empty() && std::ranges::count(cache_.covered(), directory::kAll) == 0)
     watches_.assume_large();
-  was_complete_ = is_only_node && awaited_.empty() && !knows_hubs();
+  was_complete_ = is_only_node && cache_.entries().empty() && !knows_hubs();
   set_global(now, GlobalRole::kRelay, config_.hub || config_.is_peer_relay());
   if (config_.hub) {
     activate(now, self_.id);
+    timers_.set(Timer::kRestore, now);
     review_at(now);
   } else if (!config_.stop_without_hubs && !cache_.entries().empty()) {
     timers_.set(Timer::kRestore, now + PeerCache::kHubGracePeriod);
@@ -120,7 +120,6 @@ void DirectoryClient::handle_goodbye(Instant now, const Session& session, ConstB
   if (!wire::parse<wire::Goodbye>(body)) return;
   const Id& id = *session.id;
   subscribers_.set_stopped(id, true);
-  awaited_.erase(id);
   if (registrar_ && registrar_->is_registered(id))
     has_last_node_left_ = registrar_->registered_count() == 1;
   review_at(now);
@@ -149,7 +148,7 @@ void DirectoryClient::handle_hubs_changed(Instant now) {
     const Session* session = find(hub);
     const bool is_lost = !session || !session->is_to_hub() || !session->has_key_pair;
     if (view.is_active && is_lost && hub != self_.id) deactivate(now, hub);
-    if (watches_.is_online(hub)) timers_.stop(Timer::kRestore);
+    if (!config_.hub && watches_.is_online(hub)) timers_.stop(Timer::kRestore);
   }
   review(now);
 }
@@ -249,7 +248,7 @@ ChannelDirectory::Coverage DirectoryClient::coverage(Instant now, const KcpStrea
     const bool is_source = !knows_hubs() || (config_.hub && is_connected(now));
     return is_source ? Coverage::kCurrent : Coverage::kStale;
   }
-  // A hub whose nodes are all gone must still be able to publish to itself.
+  // A hub that reaches no other node must still be able to publish to itself.
   const bool is_abandoned = config_.hub && !connected_at_ && now >= started_at_ + kReconnectGrace;
   return is_abandoned ? Coverage::kStale : Coverage::kUnknown;
 }
@@ -284,7 +283,7 @@ void DirectoryClient::review(Instant now) {
   if (is_current(now, kAllKeys)) was_complete_ = true;
   subscribers_.set_connected(now, is_connected(now));
   if (registrar_) {
-    await_subscribers(now);
+    finish_starting(now);
     registrar_->directory().set_completeness(now, !was_complete_      ? Completeness::kWaiting
                                                   : indirect_.empty() ? Completeness::kComplete
                                                                       : Completeness::kPartial);
@@ -298,21 +297,16 @@ void DirectoryClient::review(Instant now) {
   }
 }
 
-// A hub that has just started has an empty directory, and publishers must not take that for a
-// channel without subscribers. It reports kWaiting until its former subscribers have had time to
-// return, and briefly for new ones. That time starts only when it is in touch with some node,
-// because it may itself be cut off.
-void DirectoryClient::await_subscribers(Instant now) {
+// A hub that has just started knows only the subscribers that it has saved. Others may have
+// subscribed while it was down, so it reports kWaiting while the active nodes reconnect. If there
+// are other hubs, that time starts only when it is in touch with some node, because it may itself
+// be cut off from a network that works.
+void DirectoryClient::finish_starting(Instant now) {
   if (!connected_at_ && is_connected(now)) connected_at_ = now;
-  const bool expects_nodes = !awaited_.empty() || knows_hubs();
-  if (!was_complete_ && expects_nodes && !connected_at_) return;
-  if (!was_complete_) {
-    const Instant end = (expects_nodes ? *connected_at_ : started_at_) +
-                        (awaited_.empty() ? kResyncDuration : kReconnectGrace);
-    if (now < end) return review_at(end);
-  }
+  if (was_complete_ || (knows_hubs() && !connected_at_)) return;
+  const Instant end = (knows_hubs() ? *connected_at_ : started_at_) + kResyncDuration;
+  if (now < end) return review_at(end);
   was_complete_ = true;
-  unsaved_.merge(std::exchange(awaited_, {}));
 }
 
 // --- The cache
@@ -342,8 +336,6 @@ void DirectoryClient::save() {
 void DirectoryClient::save_entry(const Id& id) {
   const Peer* peer = directory_.find(id);
   ProfilePtr profile = subscribers_.last_profile(id);
-  // The hub may restart again before this subscriber returns, and must then still wait for it.
-  if (awaited_.contains(id) && !profile) return;
   if (!peer || (config_.hub ? !profile : !watches_.is_needed(id))) return cache_.erase(id);
   const EntryParts* cached = cache_.find(id);
   if (const Listing* listing = find_online(id).second) {
@@ -359,6 +351,7 @@ void DirectoryClient::restore(Instant now) {
     if (!directory_.find(id) && admit(now, Id(), id, parts.certificate)) emit(PeerChanged{id});
     if (!subscribers_.last_profile(id) && !find_online(id).second)
       subscribers_.update(now, id, {}, parts.profile);
+    if (registrar_) list_as_offline(now, id, parts);
   }
   for (const directory::Key key : cache_.covered()) {
     if (key == directory::kAll) {
@@ -369,6 +362,17 @@ void DirectoryClient::restore(Instant now) {
   }
   out_.forwarding_changed();
   observer_->nodes_changed(now);
+}
+
+// A saved subscriber may be dead, or may only be waiting for its next attempt to reconnect. As a
+// suspect, it delays no publisher, and the messages that it misses are reported.
+void DirectoryClient::list_as_offline(Instant now, const Id& id, const EntryParts& parts) {
+  const Peer* peer = directory_.find(id);
+  if (!peer || !parts.profile || registrar_->is_registered(id)) return;
+  directory::Server& server = registrar_->directory();
+  server.handle_profile(now, id, encode(*parts.profile));
+  server.publish(now, id, {.certificate = peer->record.chain, .keys = keys_of(peer->record)});
+  server.mark_offline(now, id);
 }
 
 // Erases the cached entries that no hub lists. In a large network, a kept peer's certificate stays,
@@ -410,7 +414,10 @@ void DirectoryClient::handle_timeout(Instant now) {
   if (const auto due = next_timeout(); !due || *due > now) return;
   if (timers_.take_expired(Timer::kRestore, now)) restore(now);
   while (const auto id = fetch_deadlines_.take_expired(now)) complete_listings(now, *id, true);
-  while (const auto id = subscribers_.take_absent(now)) refresh_subscriber(now, *id);
+  const auto is_listed = [&](const Id& id) {
+    return std::ranges::any_of(views_, [&](const auto& hub) { return hub.second.find(id); });
+  };
+  while (const auto id = subscribers_.take_absent(now, is_listed)) refresh_subscriber(now, *id);
   if (timers_.take_expired(Timer::kClockRetry, now)) {
     for (const Id& id : std::exchange(clock_conflicts_, {})) {
       for (const auto& [hub, view] : views_) apply(now, hub, id, Repeat::kYes);

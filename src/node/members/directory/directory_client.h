@@ -108,12 +108,13 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   bool is_connected(Instant now) const;
   void review_at(Instant at);
   void review(Instant now);
-  void await_subscribers(Instant now);
+  void finish_starting(Instant now);
   void evict(const Id& id);
   void schedule_save(Instant now);
   void schedule_prune(Instant now);
   void save_entry(const Id& id);
   void restore(Instant now);
+  void list_as_offline(Instant now, const Id& id, const EntryParts& parts);
   void prune(Instant now);
 
   // listings.cc
@@ -161,7 +162,6 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   bool was_complete_ = false;  // all subscribers were known when a hub was last reachable
 
   // Hubs only.
-  std::set<Id> awaited_;   // subscribers of the previous incarnation that have not returned
   std::set<Id> indirect_;  // subscribers whose channels only another hub has
   Instant started_at_;
   std::optional<Instant> connected_at_;  // for the first time

@@ -243,7 +243,6 @@ void DirectoryClient::apply(Instant now, const Id& hub, const Id& id, Repeat rep
   watches_.cover(now, id);
 
   const ProfilePtr& profile = listing.parts.profile;
-  if (hub == self_.id && listing.is_online && profile) awaited_.erase(id);
   if (listing.is_online && listing.is_news) subscribers_.set_stopped(id, false);
   refresh_subscriber(now, id, !listing.is_online && listing.is_news ? profile : nullptr);
   if (!listing.is_online) return refresh_member(now, id, false);

@@ -5,6 +5,8 @@
 namespace ginnel::node {
 namespace {
 
+constexpr Nanoseconds kListingCheckInterval = 1s;
+
 bool has_channels(const ProfilePtr& profile) { return profile && !profile->channels.empty(); }
 
 }  // namespace
@@ -22,6 +24,7 @@ void SubscriberTable::update(Instant now, const Id& id, std::vector<ProfilePtr> 
   if (has_channels(last_known)) subscriber.last = std::move(last_known);
   subscriber.confirmed = std::move(confirmed);
   if (!subscriber.confirmed.empty()) {
+    subscriber.was_confirmed = true;
     subscriber.suspect_since.reset();
     deadlines_.stop(id);
   } else if (!subscriber.suspect_since) {
@@ -53,8 +56,9 @@ void SubscriberTable::set_connected(Instant now, bool is_connected) {
   const bool is_first = std::exchange(connected_at_, now) == Instant();
   for (auto& [id, subscriber] : subscribers_) {
     if (!subscriber.suspect_since) continue;
-    // The hubs may have been unreachable for the subscriber, too.
-    const Instant earliest = is_first ? now : now + kReconnectGrace;
+    // The hubs may have been unreachable for the subscriber, too. That is certain if this node is a
+    // hub that has just started.
+    const Instant earliest = is_first && !config_.hub ? now : now + kReconnectGrace;
     deadlines_.set(id, std::max(earliest, absent_at(id, subscriber)));
   }
 }
@@ -67,9 +71,16 @@ Instant SubscriberTable::absent_at(const Id& id, const Subscriber& subscriber) c
   return *std::max(subscriber.suspect_since, activity) + config_.retain;
 }
 
-std::optional<Id> SubscriberTable::take_absent(Instant now) {
+std::optional<Id> SubscriberTable::take_absent(Instant now,
+                                               const std::function<bool(const Id&)>& is_listed) {
   while (const auto id = deadlines_.take_expired(now)) {
-    const Instant deadline = absent_at(*id, subscribers_.at(*id));
+    const Subscriber& subscriber = subscribers_.at(*id);
+    Instant deadline = absent_at(*id, subscriber);
+    // A node that has never seen the subscriber online cannot tell whether the hub has restarted,
+    // which gives the subscriber more time. It therefore leaves the decision to the hub. Hubs do
+    // not, or they would keep each other's entries forever.
+    if (!config_.hub && !subscriber.was_confirmed && is_listed(*id))
+      deadline = std::max(deadline, now + kListingCheckInterval);
     if (deadline > now) {
       deadlines_.set(*id, deadline);
       continue;

@@ -24,8 +24,8 @@ class SubscriberTable : Component {
   void set_stopped(const Id& id, bool has_stopped);
   // No subscriber becomes absent while its silence may be this node's own outage.
   void set_connected(Instant now, bool is_connected);
-  // Removes and returns an absent subscriber.
-  std::optional<Id> take_absent(Instant now);
+  // Removes and returns an absent subscriber. `is_listed` tells whether any hub has its entry.
+  std::optional<Id> take_absent(Instant now, const std::function<bool(const Id&)>& is_listed);
   std::optional<Instant> next_timeout() const { return deadlines_.next(); }
 
   std::vector<ChannelDirectory::Listener> listeners(const KcpStreamKey& channel) const;
@@ -40,6 +40,7 @@ class SubscriberTable : Component {
     ProfilePtr last;
     std::optional<Instant> suspect_since;
     bool has_stopped = false;
+    bool was_confirmed = false;
   };
 
   Instant absent_at(const Id& id, const Subscriber& subscriber) const;

@@ -386,7 +386,7 @@ TEST_F(Discovery, SubscriberWithoutHubsStaysListedWhileItResponds) {
   EXPECT_TRUE(lists_within(500ms, alice, {}));
 }
 
-TEST_F(Discovery, RestartedHubWaitsForItsSubscribers) {
+TEST_F(Discovery, RestartedHubListsItsSubscribersAsSuspectUntilTheyReturn) {
   Host alice = join_and_start("alice"), carol = join_and_start("carol");
   const Host bob = subscriber("bob"), dave = subscriber("dave");
   cut(bob);
@@ -397,21 +397,46 @@ TEST_F(Discovery, RestartedHubWaitsForItsSubscribers) {
     run_for(10s);
   }
   restart(carol);
-  run_for(30s);
-  EXPECT_EQ(coverage(hub_), Coverage::kUnknown);
-  EXPECT_EQ(coverage(carol), Coverage::kUnknown);
-  EXPECT_EQ(coverage(alice), Coverage::kStale);
-  EXPECT_EQ(listed(alice), Names{"bob?"});
+  EXPECT_EQ(first_current(carol), Names{"bob?"});
+  // An idle node can take a minute to try again.
+  for (int i = 0; i < 60; ++i) {
+    run_for(1s);
+    for (const Host& host : {hub_, alice, carol}) {
+      ASSERT_EQ(coverage(host), Coverage::kCurrent) << i;
+      ASSERT_EQ(listed(host), Names{"bob?"}) << i;
+    }
+  }
   wire_.drop = nullptr;
-  EXPECT_EQ(first_current(carol, 10s), Names{"bob"});
+  EXPECT_TRUE(lists_within(70s, carol, {"bob"}));
+}
+
+TEST_F(Discovery, SubscriberThatMissesAPowerCutsEndDelaysNoPublisher) {
+  Host alice = join_and_start("alice"), carol = subscriber("carol");
+  kill(subscriber("bob"));
+  for (Host* host : {&hub_, &alice, &carol}) restart(*host);
+  advertise(carol, {"news", "other"});
+  EXPECT_EQ(first_current(alice, kResyncDuration + 1s), (Names{"bob?", "carol"}));
+  EXPECT_EQ(coverage(alice, "other"), Coverage::kCurrent);
+  EXPECT_EQ(listed(alice, "other"), Names{"carol"});
+  for (const Host& host : {hub_, alice})
+    EXPECT_TRUE(lists_within(kReconnectGrace + 5s, host, {"carol"}));
+  run_for(1s);
+  restart(hub_);
+  EXPECT_EQ(first_current(hub_, kResyncDuration + 1s), Names{"carol"});
+}
+
+TEST_F(Discovery, RestartedHubThatNoNodeReturnsToCanPublish) {
+  kill(subscriber("bob"));
+  restart(hub_);
+  EXPECT_EQ(first_current(hub_, kResyncDuration + 1s), Names{"bob?"});
 }
 
 TEST_F(Discovery, RestartedHubGivesUpOnADeadSubscriber) {
   const Host alice = join_and_start("alice");
   kill(subscriber("bob"));
   restart(hub_);
-  EXPECT_EQ(first_current(hub_, kReconnectGrace + 5s), Names{});
-  EXPECT_TRUE(lists_within(kReconnectGrace + 5s, alice, {}));
+  run_for(10s);
+  for (const Host& host : {hub_, alice}) EXPECT_TRUE(lists_within(kReconnectGrace, host, {}));
 }
 
 TEST_F(Discovery, SurvivesTheLossOfOneOfTwoHubs) {
