@@ -75,14 +75,13 @@ class Replay:
         self.writes = collections.defaultdict(lambda: [ABSENT])  # by key, in revision order
         self.hidden = sorted((put for put in operations if put.outcome == UNKNOWN), key=lambda put: put.start)
         self.gaps = {}  # (key, revision): an operation that only a hidden put after this revision can explain
-        last = ABSENT
         for write in sorted((op for op in operations if op.is_write and op.outcome == OK), key=lambda op: op.revision):
-            require(write.revision > last.revision, "two writes have one revision", last, write)
             previous = self.writes[write.key][-1]
+            require(write.revision > previous.revision, "two writes to a key have one revision", previous, write)
             if not is_explained(write, previous):
                 require(write.kind == "delete" and write.expected_revision is None, "condition ignored", previous, write)
                 self.gaps[write.key, previous.revision] = write
-            self.writes[write.key].append(last := write)
+            self.writes[write.key].append(write)
 
     def index(self, key, revision):
         return bisect.bisect_right(self.writes[key], revision, key=lambda write: write.revision) - 1
