@@ -10,7 +10,7 @@
 ///
 /// A key is 1 to 512 bytes of UTF-8 without control characters, and a value is up to 128 KiB. Each
 /// write has a *revision*, a number below 2^53 that exceeds those of all earlier writes. Revisions
-/// are not consecutive.
+/// are not consecutive, and concurrent writes to different keys can have the same one.
 ///
 /// A call retries until its timeout, and never applies a write twice. Calls that overlap in time
 /// may take effect in any order.

@@ -51,8 +51,9 @@ bool ChangeLog::advance(Changes& query) const {
   if (has_gap(query)) return true;
   const Revision end = end_of(query);
   for (auto it = first_after(query.after); it != entries_.end() && it->revision <= end; ++it) {
-    if (it->key.starts_with(query.prefix)) return true;
-    query.after = it->revision;
+    if (!it->key.starts_with(query.prefix)) continue;
+    query.after = it->revision - 1;  // earlier entries may have the same revision
+    return true;
   }
   query.after = std::max(query.after, end);
   return query.until == end || end < head_;
@@ -64,12 +65,19 @@ Response ChangeLog::answer(const Changes& query) const {
   // A log that stays behind its client belongs to a store that was rolled back.
   if (has_gap(query) || query.after > head_) return failure(Status::kGap);
   const Revision end = end_of(query);
-  Storage::View view;
+  Response out{Status::kOk, end};
+  std::size_t bytes = 0;
   for (auto it = first_after(query.after); it != entries_.end() && it->revision <= end; ++it) {
-    if (it->key.starts_with(query.prefix) && !view.append(*it, SIZE_MAX)) break;
+    if (!it->key.starts_with(query.prefix)) continue;
+    // The client continues after a revision, so a page must not end within one.
+    if (bytes >= kPageBytes && it->revision != out.entries.back().revision) {
+      out.revision = out.entries.back().revision;
+      out.has_more = true;
+      break;
+    }
+    bytes += out.entries.emplace_back(*it).cost();
   }
-  const Revision reached = view.has_more ? view.page.back().revision : end;
-  return {Status::kOk, reached, std::move(view.page), view.has_more};
+  return out;
 }
 
 }  // namespace ginnel::kv

@@ -34,6 +34,10 @@ std::optional<T> decode_row(const Entry& row) {
 
 auto corrupt() { return Fail(failure(Status::kUnavailable, "a stored row is corrupt")); }
 
+Response to_response(Result<Response, Response> outcome) {
+  return outcome ? *std::move(outcome) : outcome.error();
+}
+
 std::string row_hash(ConstBytes bytes, std::size_t size) {
   return std::string(as_string_view(crypto::blake2s_256({bytes})).substr(0, size));
 }
@@ -78,6 +82,8 @@ struct WriteRows {
   const Entry& floor;
   const Entry& completion;
 
+  static constexpr std::size_t kCount = 4;
+
   static std::vector<std::string> keys(const Write& write) {
     const std::string group = group_of(write.key);
     return {kDataBegin + write.key,
@@ -105,7 +111,7 @@ void add_effect(const Write& write, const WriteRows& rows, std::uint64_t fence,
                 Storage::Transaction& out) {
   if (write.value) {
     out.puts.push_back({rows.data.key, records::encode(Cell{fence, *write.value})});
-    out.needs_quota = out.puts.back().value.size() > rows.data.value.size();
+    out.needs_quota |= out.puts.back().value.size() > rows.data.value.size();
     if (rows.tombstone.revision != 0) out.erasures.push_back(Range::of(rows.tombstone.key));
   } else {
     out.erasures.push_back(Range::of(rows.data.key));
@@ -121,7 +127,7 @@ void add_effect(const Write& write, const WriteRows& rows, std::uint64_t fence,
 
 Store::Batch Store::execute(std::span<const Operation> operations) {
   journal_.clear();
-  if (storage_.is_shared()) return {execute_and_sync(operations), {}};
+  if (storage_.is_shared()) return {execute_group(operations), {}};
   const Response before = execute_unsynced(Probe());
   std::vector<Response> responses = execute_and_sync(operations);
   Response after = execute_unsynced(Probe());
@@ -158,9 +164,28 @@ Response Store::execute_unsynced(const Operation& operation) {
                   ? run()
                   : failure(Status::kUnavailable, "too many concurrent writes to the key");
   }
-  Response out = outcome ? *std::move(outcome) : outcome.error();
+  Response out = to_response(std::move(outcome));
   // A transport can repeat a commit, which then loses the race against its own first copy.
   if (races > 0 && storage_.is_shared() && !is_verdict(out.status)) out.status = Status::kUnknown;
+  return out;
+}
+
+// One key that another hub keeps writing must not fail the rest, so a group that loses a race is
+// halved.
+std::vector<Response> Store::execute_group(std::span<const Operation> operations) {
+  if (operations.empty()) return {};
+  if (operations.size() == 1) return {execute_unsynced(operations.front())};
+  auto outcome = attempt_group(operations);
+  if (outcome) return *std::move(outcome);
+  if (outcome.error().status != Status::kConflict) return {operations.size(), outcome.error()};
+  const std::size_t half = operations.size() / 2;
+  std::vector<Response> out = execute_group(operations.first(half));
+  std::ranges::move(execute_group(operations.subspan(half)), std::back_inserter(out));
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    // As above, the race may have been against a copy of the same commit.
+    if (std::holds_alternative<Write>(operations[i]) && !is_verdict(out[i].status))
+      out[i].status = Status::kUnknown;
+  }
   return out;
 }
 
@@ -170,8 +195,7 @@ Status Store::follow(const std::function<void(Feed)>& sink) {
     if (followed_ == 0 || followed_ > state.revision) followed_ = state.revision;
     const auto watched = storage_.watch(sequence_of(followed_), [&](Entries rows, auto sequence) {
       const Revision after = std::exchange(followed_, base_ + sequence);
-      Outcome changes = present(std::move(rows), sequence);
-      sink({after, changes ? *std::move(changes) : changes.error()});
+      sink({after, to_response(present(std::move(rows), sequence))});
     });
     if (!watched) state = watched.error();
   }
@@ -252,28 +276,86 @@ Store::Outcome Store::attempt(const Scan& scan) {
 Store::Outcome Store::attempt(const Write& write) {
   auto seen = read({WriteRows::keys(write)});
   if (!seen) return Fail(seen.error());
-  const WriteRows rows{seen->found[0], seen->found[1], seen->found[2], seen->found[3]};
-  if (rows.completion.revision != 0) return replay(write, rows.completion);
-  if (auto rejection = check_id(write, *seen)) return *std::move(rejection);
+  Storage::Transaction transaction;
+  const Decision decision = decide(write, seen->found, *seen, transaction);
+  if (!decision.needs_commit) return decision.response;
+  seen->found.clear();
+  const Outcome committed = commit(*seen, std::move(transaction));
+  const Outcome out = conclude(write, decision.response.status, committed);
+  if (committed) expire_completions(*std::move(seen));
+  return out;
+}
+
+// Reads the rows of all operations at once, and commits all writes in one transaction.
+Result<std::vector<Response>, Response> Store::attempt_group(
+    std::span<const Operation> operations) {
+  Storage::Query query;
+  for (const Operation& operation : operations) {
+    if (const auto* get = std::get_if<Get>(&operation)) query.keys.push_back(kDataBegin + get->key);
+    if (const auto* write = std::get_if<Write>(&operation))
+      std::ranges::move(WriteRows::keys(*write), std::back_inserter(query.keys));
+  }
+  auto seen = read(std::move(query));
+  if (!seen) return Fail(seen.error());
+
+  const Entries found = std::exchange(seen->found, {});
+  auto next = found.begin();
+  Storage::Transaction transaction;
+  std::vector<Response> out;
+  std::vector<std::size_t> undecided;
+  for (const Operation& operation : operations) {
+    if (const auto* write = std::get_if<Write>(&operation)) {
+      const Decision decision = decide(*write, {next, WriteRows::kCount}, *seen, transaction);
+      next += WriteRows::kCount;
+      if (decision.needs_commit) undecided.push_back(out.size());
+      out.push_back(decision.response);
+      continue;
+    }
+    Entries rows;
+    if (std::holds_alternative<Get>(operation)) rows.push_back(*next++);
+    std::erase_if(rows, [](const Entry& row) { return row.revision == 0; });
+    out.push_back(to_response(present(std::move(rows), seen->sequence)));
+  }
+  if (undecided.empty()) return out;
+
+  const Outcome committed = commit(*seen, std::move(transaction));
+  if (!committed && committed.error().status == Status::kConflict) return Fail(committed.error());
+  for (const std::size_t i : undecided)
+    out[i] = to_response(conclude(std::get<Write>(operations[i]), out[i].status, committed));
+  if (committed) expire_completions(*std::move(seen));
+  return out;
+}
+
+// Adds the write's conditions and effects to the transaction, if it has any.
+Store::Decision Store::decide(const Write& write, std::span<const Entry> found,
+                              const Snapshot& seen, Storage::Transaction& transaction) const {
+  const WriteRows rows{found[0], found[1], found[2], found[3]};
+  if (rows.completion.revision != 0) return {to_response(replay(write, rows.completion))};
+  if (auto rejection = check_id(write, seen)) return {*std::move(rejection)};
   const auto fence = rows.fence_of(write.key);
-  if (!fence) return corrupt();
+  if (!fence) return {to_response(corrupt())};
   const Status verdict =
       judge(write, rows.data.revision == 0 ? 0 : base_ + rows.data.revision, *fence);
   const bool applies = verdict == Status::kOk;
-  if (!applies && !write.has_duplicates) return Response{verdict, base_ + seen->sequence};
+  if (!applies && !write.has_duplicates) return {{verdict, base_ + seen.sequence}};
 
-  Storage::Transaction transaction{
-      .puts = {
-          {rows.completion.key, records::encode(CompletionRecord{verdict, digest_of(write)})}}};
+  for (const Entry& row : found) transaction.require(row);
+  transaction.puts.push_back(
+      {rows.completion.key, records::encode(CompletionRecord{verdict, digest_of(write)})});
   if (applies) add_effect(write, rows, std::max(write.fence, *fence), transaction);
-  const Outcome done = commit(*seen, std::move(transaction));
-  if (!done) return done.error().status == Status::kFull ? resolve_full(done.error(), write) : done;
-  if (applies)
+  return {{verdict}, /*needs_commit=*/true};
+}
+
+Store::Outcome Store::conclude(const Write& write, Status verdict, const Outcome& committed) {
+  if (!committed && committed.error().status == Status::kFull)
+    return resolve_full(committed.error(), write);
+  if (!committed) return committed;
+  if (verdict == Status::kOk) {
     journal_.push_back(
-        {write.key, write.value.value_or(ByteVector()), done->revision, !write.value});
-  if (applies && !write.value && deletions_++ % kDeletionsPerSweep == 0) expire_tombstones();
-  expire_completions(*std::move(seen));
-  return Response{verdict, done->revision};
+        {write.key, write.value.value_or(ByteVector()), committed->revision, !write.value});
+    if (!write.value && deletions_++ % kDeletionsPerSweep == 0) expire_tombstones();
+  }
+  return Response{verdict, committed->revision};
 }
 
 std::optional<Response> Store::check_id(const Write& write, const Snapshot& seen) const {

@@ -31,7 +31,8 @@ class Store {
   Store(Storage& storage, std::uint32_t generation, std::uint64_t retention = kRetention)
       : storage_(storage), base_(generation * kSequenceLimit), retention_(retention) {}
 
-  // Executes the operations in order, and syncs once. ChangeLog answers Changes instead.
+  // Executes the operations in order, and syncs once. On a shared storage, they must form a Group,
+  // whose reads precede its writes. ChangeLog answers Changes instead.
   Batch execute(std::span<const Operation> operations);
   Response execute(const Operation& operation) {
     return std::move(execute(std::span(&operation, 1)).responses.front());
@@ -53,12 +54,17 @@ class Store {
     Head head;
     Entry head_row;
   };
+  struct Decision {
+    Response response;
+    bool needs_commit = false;  // which supplies the revision
+  };
   enum class Needs : std::uint8_t { kNothing, kData, kService };
   // An error with the status kConflict means that the attempt has lost a race.
   using Outcome = Result<Response, Response>;
 
   std::vector<Response> execute_and_sync(std::span<const Operation> operations);
   Response execute_unsynced(const Operation& operation);
+  std::vector<Response> execute_group(std::span<const Operation> operations);
   Result<Snapshot, Response> read(Storage::Query query, Needs needs = Needs::kService);
   Outcome commit(const Snapshot& seen, Storage::Transaction transaction);
   Outcome commit_head(const Snapshot& changed, Storage::Transaction transaction = {});
@@ -74,6 +80,10 @@ class Store {
   Outcome attempt(const Stop&);
   Outcome attempt(const Dump& dump);
   Outcome attempt(const Load& load);
+  Result<std::vector<Response>, Response> attempt_group(std::span<const Operation> operations);
+  Decision decide(const Write& write, std::span<const Entry> found, const Snapshot& seen,
+                  Storage::Transaction& transaction) const;
+  Outcome conclude(const Write& write, Status verdict, const Outcome& committed);
   std::optional<Response> check_id(const Write& write, const Snapshot& seen) const;
   Outcome replay(const Write& write, const Entry& row) const;
   Outcome resolve_full(const Response& full, const Write& write);

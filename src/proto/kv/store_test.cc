@@ -4,6 +4,7 @@
 
 #include "base/rng.h"
 #include "proto/kv/change_log.h"
+#include "proto/kv/group.h"
 #include "proto/kv/memory_storage.h"
 #include "proto/kv/readers.h"
 
@@ -25,6 +26,12 @@ struct RacyStorage : MemoryStorage {
   }
 
   Result<std::uint64_t, Response> commit(const Transaction& transaction) override {
+    // The default limits of etcd, which also refuses to write a key twice. It adds a row of its
+    // own.
+    EXPECT_LE(transaction.unchanged.size(), 128u);
+    EXPECT_LT(transaction.puts.size() + transaction.erasures.size(), 128u);
+    std::set<std::string> keys;
+    for (const Entry& row : transaction.puts) EXPECT_TRUE(keys.insert(row.key).second);
     if (const auto other = std::exchange(before_commit, nullptr)) other();
     const auto result = MemoryStorage::commit(transaction);
     if (const auto status = std::exchange(after_commit, {})) return Fail(failure(*status));
@@ -218,6 +225,160 @@ TEST_F(KvStore, ListsAndWatchesMatchTheStateAtTheirRevision) {
     }
   }
   EXPECT_GT(std::min({lists, batches, gaps}), 3);
+}
+
+class KvGroups : public KvStore {
+ protected:
+  void SetUp() override {
+    KvStore::SetUp();
+    storage_.shared = true;
+  }
+  Revision current() { return store_.execute(Probe()).revision; }
+  Write write_of(const std::string& key, std::size_t bytes = 1) {
+    return {.key = key, .value = ByteVector(bytes), .id = {current(), rng_.array<16>()}};
+  }
+  // Removes the operations that the Backend would take next.
+  static std::vector<Operation> take_group(std::vector<Operation>& queue, Revisions revisions) {
+    Group group(revisions);
+    std::vector<Operation> out;
+    for (Operation& next : std::exchange(queue, {}))
+      (group.add(next) ? out : queue).push_back(next);
+    return out;
+  }
+};
+
+TEST_F(KvGroups, WritesToDifferentKeysShareOneCommit) {
+  std::vector<Operation> queue;
+  for (int i = 0; i < 40; ++i) queue.push_back(write_of(std::to_string(i)));
+  const Revision before = current();
+  const auto responses = store_.execute(take_group(queue, Revisions::kShared)).responses;
+  EXPECT_EQ(std::ranges::count(responses, before + 1, &Response::revision), 31);
+  EXPECT_EQ(take_group(queue, Revisions::kDistinct).size(), 1u);
+}
+
+TEST_F(KvGroups, OneRequestIdIsNotAppliedToTwoKeys) {
+  Write second = write_of("b");
+  std::vector<Operation> queue{Write{.key = "a", .value = ByteVector(), .id = second.id}, second};
+  EXPECT_TRUE(store_.execute(take_group(queue, Revisions::kShared)).responses.at(0).ok());
+  EXPECT_EQ(store_.execute(queue.at(0)).status, Status::kReusedId);
+}
+
+TEST_F(KvGroups, FailedCommitConcernsOnlyTheWrites) {
+  const std::vector<Operation> group{write_of("a"), Get{"a"}, write_of("b")};
+  storage_.after_commit = Status::kUnknown;
+  const auto responses = store_.execute(group).responses;
+  EXPECT_EQ(std::ranges::count(responses, Status::kUnknown, &Response::status), 2);
+  EXPECT_TRUE(responses[1].ok() && responses[1].entries.empty());
+}
+
+TEST_F(KvGroups, ALostRaceMayHaveBeenAgainstTheSameCommit) {
+  const std::vector<Operation> group{write_of("a"), write_of("b")};
+  storage_.after_commit = Status::kConflict;
+  storage_.before_commit = [&] { storage_.fails_reads = true; };
+  for (const Response& response : store_.execute(group).responses)
+    EXPECT_EQ(response.status, Status::kUnknown);
+}
+
+// Another hub races with the groups, and commits are repeated or exceed the quota.
+TEST_F(KvGroups, SwapsWatchesAndListsAgreeWithTheOrderOfRevisions) {
+  using State = std::map<std::string, Revision>;
+  std::multimap<Revision, Write> applied;
+  const auto state_at = [&](Revision at, const std::string& prefix = "") {
+    State out;
+    for (auto it = applied.begin(); it != applied.upper_bound(at); ++it) {
+      if (it->second.key.starts_with(prefix)) out[it->second.key] = it->first;
+      if (!it->second.value) out.erase(it->second.key);
+    }
+    return out;
+  };
+  const auto random_key = [&] {
+    return (rng_.chance(0.5) ? "p/" : "q/") + std::to_string(rng_.below(20));
+  };
+  const auto random_write = [&] {
+    Write out = write_of(random_key(), rng_.index(rng_.chance(0.3) ? 50'000 : 10));
+    if (rng_.chance(0.2)) out.value.reset();
+    if (rng_.chance(0.5)) out.expected = state_at(current())[out.key];
+    out.has_duplicates = rng_.chance(0.3);
+    return out;
+  };
+  const auto record = [&](const Operation& operation, const Response& response) {
+    ASSERT_TRUE(is_verdict(response.status));
+    const auto* write = std::get_if<Write>(&operation);
+    if (write && response.ok()) applied.emplace(response.revision, *write);
+  };
+
+  Store other_hub(storage_, 1, kShortRetention);
+  ChangeLog log;
+  Revision followed = current();
+  log.append({followed, {.revision = followed}});
+  const auto serve = [&](Operation operation) {
+    auto* changes = std::get_if<Changes>(&operation);
+    if (changes) log.advance(*changes);
+    const Response out = changes ? log.answer(*changes) : store_.execute(operation);
+    EXPECT_LE(encode(out).size(), kMessageBytesMax);
+    return out;
+  };
+  Watcher watcher("p/");
+  Lister lister(Scan{"q/"});
+  State watched;
+  int shared = 0, full_pages = 0, lists = 0;
+  std::vector<Operation> queue;
+  for (int step = 0; step < 100; ++step) {
+    for (std::uint64_t n = rng_.below(queue.size() < 40 ? 30 : 1); n > 0; --n)
+      queue.push_back(rng_.chance(0.8) ? Operation(random_write()) : Get{random_key()});
+    const Write rival = random_write();
+    storage_.before_commit = nullptr;
+    if (rng_.chance(0.3)) {
+      storage_.before_commit = [&] { record(rival, other_hub.execute(rival)); };
+    } else if (rng_.chance(0.2)) {
+      storage_.after_commit = rng_.chance(0.5) ? Status::kConflict : Status::kFull;
+    }
+    const Revision before = current();
+    const auto group = take_group(queue, Revisions::kShared);
+    const auto responses = store_.execute(group).responses;
+    for (std::size_t i = 0; i < group.size(); ++i) record(group[i], responses[i]);
+    storage_.after_commit.reset();
+    for (std::size_t i = 0; i < group.size(); ++i) {
+      const Revision at = responses[i].revision;
+      ASSERT_GE(at, before);
+      if (const auto* get = std::get_if<Get>(&group[i])) {
+        const Entries& entries = responses[i].entries;
+        ASSERT_EQ(entries.empty() ? 0 : entries[0].revision, state_at(at)[get->key]);
+      } else if (const Write& write = std::get<Write>(group[i]); write.expected) {
+        const bool is_ok = responses[i].ok();
+        ASSERT_EQ(state_at(is_ok ? at - 1 : at)[write.key] != *write.expected,
+                  responses[i].status == Status::kConflict);
+      }
+    }
+    shared += applied.count(current()) > 1;
+
+    Feed feed{followed, {.revision = current()}};
+    for (auto it = applied.upper_bound(followed); it != applied.end(); ++it) {
+      const auto& [revision, write] = *it;
+      feed.changes.entries.push_back(
+          {write.key, write.value.value_or(ByteVector()), revision, !write.value});
+    }
+    followed = current();
+    log.append(std::move(feed));
+    if (const auto list = lister.handle(serve(lister.next()))) {
+      State listed;
+      for (const Entry& entry : list->entries) listed[entry.key] = entry.revision;
+      ASSERT_EQ(listed, state_at(list->revision, "q/")) << step;
+      lister = Lister(Scan{"q/"});
+      ++lists;
+    }
+    if (rng_.chance(0.5)) continue;  // lets the watcher fall behind
+    const Response page = serve(watcher.next());
+    full_pages += page.has_more;
+    if (const auto batch = watcher.handle(page)) {
+      for (const Entry& entry : batch->entries) {
+        watched[entry.key] = entry.revision;
+        if (entry.deleted) watched.erase(entry.key);
+      }
+      ASSERT_EQ(watched, state_at(batch->revision, "p/")) << step;
+    }
+  }
+  EXPECT_GT(std::min({shared, full_pages, lists}), 3);
 }
 
 }  // namespace

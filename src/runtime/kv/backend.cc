@@ -6,26 +6,16 @@
 namespace ginnel::kv {
 namespace {
 
-// An exclusive storage commits a batch at once. A shared one batches concurrent calls by itself.
-constexpr std::size_t kExclusiveBatchMax = 128;
-constexpr std::size_t kSharedWorkers = 8;
+// The queued jobs that are considered for one batch.
+constexpr std::size_t kBatchJobsMax = 128;
 // A job that has waited this long is rejected, so that its client can try another hub.
 constexpr Nanoseconds kJobQueueTimeout = 2500ms;
 constexpr Nanoseconds kFollowRetryInterval = 500ms;
 
-// Writes to one key go to one worker, so that they do not race each other.
-std::size_t affinity_of(const node::KvJob& job) {
-  const auto* write = std::get_if<Write>(&job.operation);
-  return write ? std::hash<std::string>()(write->key) : static_cast<std::size_t>(job.ticket);
-}
-
 }  // namespace
 
 Backend::Backend(io::EventLoop& loop, node::KvServer& server, Options options)
-    : loop_(loop),
-      server_(server),
-      options_(std::move(options)),
-      workers_(options_.is_shared ? kSharedWorkers : 1) {}
+    : loop_(loop), server_(server), options_(std::move(options)) {}
 
 Backend::~Backend() {
   {
@@ -33,10 +23,8 @@ Backend::~Backend() {
     is_stopping_ = true;
   }
   follower_changed_.notify_one();
-  for (Worker& worker : workers_) {
-    worker.changed.notify_one();
-    if (worker.thread.joinable()) worker.thread.join();
-  }
+  queue_changed_.notify_one();
+  if (worker_.joinable()) worker_.join();
   if (follower_.joinable()) follower_.join();
 }
 
@@ -50,12 +38,11 @@ void Backend::submit(std::vector<node::KvJob> jobs) {
       follower_changed_.notify_one();
       if (!follower_.joinable()) follower_ = io::thread_without_signals([this] { run_follower(); });
     }
-    Worker& worker = workers_[affinity_of(job) % workers_.size()];
-    worker.queue.push_back({std::move(job), expiry});
-    worker.changed.notify_one();
-    if (!worker.thread.joinable())
-      worker.thread = io::thread_without_signals([this, &worker] { run_worker(worker); });
+    queue_.push_back({std::move(job), expiry});
   }
+  revisions_ = server_.revisions();
+  queue_changed_.notify_one();
+  if (!worker_.joinable()) worker_ = io::thread_without_signals([this] { run_worker(); });
 }
 
 Store& Backend::open(OpenStore& cached, const StoreAddress& address) {
@@ -65,31 +52,37 @@ Store& Backend::open(OpenStore& cached, const StoreAddress& address) {
   return cached.store.emplace(*cached.storage, address.generation);
 }
 
-std::optional<Backend::Jobs> Backend::take_jobs(Worker& worker) {
+std::optional<Backend::Jobs> Backend::take_jobs() {
   std::unique_lock lock(mutex_);
-  worker.changed.wait(lock, [&] { return is_stopping_ || !worker.queue.empty(); });
+  queue_changed_.wait(lock, [&] { return is_stopping_ || !queue_.empty(); });
   if (is_stopping_) return std::nullopt;
   const Instant now = io::now();
-  const std::size_t limit = options_.is_shared ? 1 : kExclusiveBatchMax;
-  Jobs out{worker.queue.front().job.store, {}, {}};
-  for (; !worker.queue.empty() && out.tickets.size() < limit; worker.queue.pop_front()) {
-    auto& [job, expiry] = worker.queue.front();
+  Jobs out{queue_.front().job.store, {}, {}};
+  Group group(revisions_);
+  std::vector<Queued> postponed;
+  for (; !queue_.empty() && out.tickets.size() + postponed.size() < kBatchJobsMax;
+       queue_.pop_front()) {
+    auto& [job, expiry] = queue_.front();
     if (job.store != out.store) break;
-    if (now < expiry) {
+    if (now >= expiry) {
+      loop_.post_unbounded([this, ticket = job.ticket] {
+        server_.handle_result(ticket, failure(Status::kUnavailable, "its backend is too slow"));
+      });
+    } else if (options_.is_shared && !group.add(job.operation)) {
+      postponed.push_back(std::move(queue_.front()));
+    } else {
       out.tickets.push_back(job.ticket);
       out.operations.push_back(std::move(job.operation));
-      continue;
     }
-    loop_.post_unbounded([this, ticket = job.ticket] {
-      server_.handle_result(ticket, failure(Status::kUnavailable, "its backend is too slow"));
-    });
   }
+  queue_.insert(queue_.begin(), std::move_iterator(postponed.begin()),
+                std::move_iterator(postponed.end()));
   return out;
 }
 
-void Backend::run_worker(Worker& worker) {
+void Backend::run_worker() {
   OpenStore cached;
-  while (auto jobs = take_jobs(worker)) {
+  while (auto jobs = take_jobs()) {
     Store::Batch batch = open(cached, jobs->store).execute(jobs->operations);
     loop_.post_unbounded([this, store = jobs->store, tickets = std::move(jobs->tickets),
                           batch = std::move(batch)]() mutable {

@@ -1,5 +1,6 @@
-// Runs a hub's key-value jobs on threads, so that neither the disk nor etcd blocks the event loop.
-// Each thread starts with its first job.
+// Runs a hub's key-value jobs on a thread, so that neither the disk nor etcd blocks the event loop.
+// The jobs that arrive during one commit share the next. A second thread follows the changes to a
+// shared storage. Each thread starts with its first job.
 #pragma once
 #include <atomic>
 #include <condition_variable>
@@ -34,11 +35,6 @@ class Backend {
     node::KvJob job;
     Instant expiry;
   };
-  struct Worker {
-    std::deque<Queued> queue;
-    std::condition_variable changed;
-    std::thread thread;
-  };
   struct Jobs {
     StoreAddress store;
     std::vector<std::uint64_t> tickets;
@@ -51,19 +47,20 @@ class Backend {
   };
 
   Store& open(OpenStore& cached, const StoreAddress& address);
-  std::optional<Jobs> take_jobs(Worker& worker);
-  void run_worker(Worker& worker);
+  std::optional<Jobs> take_jobs();
+  void run_worker();
   void run_follower();
 
   io::EventLoop& loop_;
   node::KvServer& server_;
   const Options options_;
   std::atomic<bool> is_stopping_ = false;
-  std::mutex mutex_;  // guards the queues and followed_
-  std::vector<Worker> workers_;
+  std::mutex mutex_;  // guards the next three
+  std::deque<Queued> queue_;
+  Revisions revisions_ = Revisions::kDistinct;
   std::optional<StoreAddress> followed_;
-  std::condition_variable follower_changed_;
-  std::thread follower_;
+  std::condition_variable queue_changed_, follower_changed_;
+  std::thread worker_, follower_;
 };
 
 }  // namespace ginnel::kv
