@@ -37,14 +37,19 @@ std::optional<kv::Entry> Storage::parse_row(const json& key_value) const {
 
 json Storage::to_json(const Query& query) const {
   json operations = json::array();
-  const auto add = [&](const kv::Range& range, std::size_t limit) {
-    json& request = operations.emplace_back()["request_range"] = to_json(range);
-    request["limit"] = limit;
+  const auto add = [&](json request) {
     if (reads_ == Reads::kSnapshot) request["revision"] = std::to_string(cluster_revision_);
+    operations.emplace_back()["request_range"] = std::move(request);
   };
-  for (const std::string& key : query.keys) add(kv::Range::of(key), 1);
-  add(kv::Range::of(kv::kDataEnd), 1);
-  if (query.range) add(*query.range, std::min(query.limit, range_rows_));
+  // Without an end, etcd looks the key up instead of scanning its index.
+  const auto add_key = [&](const std::string& key) { add({{"key", encoded(prefix_ + key)}}); };
+  std::ranges::for_each(query.keys, add_key);
+  add_key(kv::kDataEnd);
+  if (query.range) {
+    json request = to_json(*query.range);
+    request["limit"] = std::min(query.limit, range_rows_);
+    add(std::move(request));
+  }
   return {{"success", std::move(operations)}};
 }
 
