@@ -1,109 +1,33 @@
-// Durable jobs between full nodes, in virtual time. An Outbox has a thread and a real clock, so a
-// Producer drives its scheduler instead.
+// Durable jobs between full nodes, in virtual time. Restarts of the producer are tested in
+// tests/integration/test_invariant_sim.py.
 #include <ginnel/sim.h>
 #include <gtest/gtest.h>
 
 #include <cmath>
 #include <list>
 
-#include "api/backend.h"
-#include "api/outbox/scheduler/scheduler.h"
+#include "api/outbox/testing/inline_outbox.h"
 #include "base/testing/sweep.h"
 
 namespace ginnel {
 namespace {
 
-// For messages without a TTL that never become dead letters.
-class MemoryJobStorage final : public outbox::Storage {
+class JobProducer {
  public:
-  Result<void, Error> commit(std::span<const outbox::Entry> added, const outbox::Costs& removed,
-                             const outbox::ClockReading&) override {
-    for (const outbox::Entry& entry : added) entries_.emplace(entry.sequence, entry);
-    for (const auto& [sequence, cost] : removed) entries_.erase(sequence);
-    usage_.messages = entries_.size();
-    return {};
-  }
-  Result<void, Error> record_failures(const outbox::FailedDeliveries& failed) override {
-    for (const auto& [sequence, state] : failed) {
-      if (entries_.contains(sequence)) entries_.at(sequence).deliveries = state.deliveries;
-    }
-    return {};
-  }
-  Result<std::vector<outbox::Entry>, Error> release_dead_letters(
-      std::string_view, outbox::DeadLetterAction) override {
-    return std::vector<outbox::Entry>();
-  }
-  void scan(const outbox::Destination& to, outbox::Sequence after, outbox::Age,
-            const Visitor& visit) override {
-    for (auto it = entries_.upper_bound(after); it != entries_.end(); ++it) {
-      if (it->second.to == to && !visit(it->second)) return;
-    }
-  }
-  void scan_by_expiry(outbox::ExpiryKey, const Visitor&) override {}
-  void scan_dead_letters(const Visitor&) override {}
-  const outbox::Recovered& recovered() const override { return recovered_; }
-  const outbox::Usage& usage() const override { return usage_; }
-  const std::optional<Error>& failure() const override { return failure_; }
-
- private:
-  std::map<outbox::Sequence, outbox::Entry> entries_;
-  outbox::Recovered recovered_;
-  outbox::Usage usage_;
-  std::optional<Error> failure_;
-};
-
-class JobProducer : public std::enable_shared_from_this<JobProducer> {
- public:
-  JobProducer(Node& node, Rng rng)
-      : backend_(api::Backend::of(node)),
-        scheduler_(now(), wall(), storage_, {.bytes_max = UINT64_MAX}, std::move(rng)) {}
+  JobProducer(Node& node, Rng rng, std::uint32_t deliveries_max = 20)
+      : outbox_(std::make_shared<outbox::InlineOutbox>(
+            node, storage_, outbox::InlineOutbox::Options{deliveries_max}, std::move(rng))) {}
 
   void send(const std::string& peer, const std::string& id, std::size_t bytes) {
-    scheduler_.commit(now(), wall(), {{{++sequence_, {peer, "jobs"}, ByteVector(bytes), id}}});
-    pump();
+    (void)outbox_->send({{.to = {peer, "jobs"}, .data = ByteVector(bytes), .id = id}});
   }
-  void pump() {
-    scheduler_.handle_timeout(now(), wall());
-    for (std::vector<outbox::Attempt> burst; !(burst = scheduler_.poll_burst(now())).empty();) {
-      for (outbox::Attempt& attempt : burst) transmit(attempt);
-    }
-  }
+  void pump() { outbox_->pump(); }
   bool is_done() const { return storage_.usage().messages == 0; }
+  std::size_t dead_letters() const { return storage_.usage().dead_letters; }
 
  private:
-  Instant now() const { return backend_.executor()->now(); }
-  Wall wall() const { return Wall{now().ns}; }
-  void transmit(outbox::Attempt& attempt) {
-    outbox::Entry& entry = attempt.entry;
-    const auto weak = weak_from_this();
-    const outbox::Sequence sequence = entry.sequence;
-    const std::function<void()> accepted = [weak, sequence] {
-      const auto self = weak.lock();
-      if (!self) return;
-      self->scheduler_.handle_accepted(sequence);
-      self->pump();
-    };
-    backend_.client().start_durable(
-        {.kind = broker::Call::Kind::kAcked,
-         .peer = entry.to.peer,
-         .channel = entry.to.channel,
-         .timeout = attempt.timeout,
-         .data = broker::make_payload(std::move(entry.data)),
-         .durable = {entry.id, entry.deliveries, attempt.label, attempt.after, attempt.is_tracked}},
-        [weak, sequence](const broker::Completed& result) {
-          const auto self = weak.lock();
-          if (!self) return;
-          self->scheduler_.handle_result(self->now(), sequence,
-                                         {result.error, result.was_delivered, result.is_rejected});
-          self->pump();
-        },
-        attempt.reports_acceptance ? accepted : nullptr);
-  }
-
-  api::Backend& backend_;
-  MemoryJobStorage storage_;
-  outbox::Scheduler scheduler_;
-  outbox::Sequence sequence_ = 0;
+  outbox::MemoryStorage storage_;
+  std::shared_ptr<outbox::InlineOutbox> outbox_;
 };
 
 class DurableJobs : public ::testing::Test {
@@ -114,16 +38,19 @@ class DurableJobs : public ::testing::Test {
     Nanoseconds started_at = {};
     int runs = 0;
     std::uint32_t delivery_count = 0;
+    int failures_left = 0;  // on any consumer
   };
   struct Consumer {
     std::uint32_t running = 0;
     std::size_t started = 0;
     std::optional<Nanoseconds> duration = {};  // overrides that of each job
     Subscription subscription = {};
+    bool is_broken = false;
   };
 
-  JobProducer& add_producer(const std::string& name) {
-    return *producers_.emplace_back(std::make_shared<JobProducer>(net_[name], rng_.fork(name)));
+  JobProducer& add_producer(const std::string& name, std::uint32_t deliveries_max = 20) {
+    return *producers_.emplace_back(std::make_shared<JobProducer>(
+        net_[name], rng_.fork(name + std::to_string(producers_.size())), deliveries_max));
   }
   Consumer& add_consumer(const std::string& name, const SubscribeOptions& options = {}) {
     for (const char* producer : {"p", "q"}) net_.link(producer, name, {.rtt = rtt_});
@@ -131,6 +58,7 @@ class DurableJobs : public ::testing::Test {
     Consumer& consumer = consumers_.emplace_back();
     const auto handle = [this, &consumer, options](const Message& message) {
       Job& job = jobs_.at(std::stoul(std::string(message.id())));
+      if (consumer.is_broken || job.failures_left-- > 0) return message.defer().fail();
       ++job.runs;
       job.started_at = net_.now();
       job.delivery_count = message.delivery_count();
@@ -315,6 +243,111 @@ TEST_F(DurableJobs, ConsumersThatAreSlowToConnectGetJobs) {
   for (const char* name : {"b", "c"}) add_consumer(name, {.concurrency = 4});
   send(p_, 8, 1h);
   EXPECT_TRUE(run_until([&] { return running_.size() == 9; }, 15s));
+}
+
+TEST_F(DurableJobs, MessagesThatShareAnIdAllRun) {
+  add_consumer("a", {.concurrency = 8});
+  run_for(3s);
+  JobProducer& second_outbox = add_producer("p");
+  jobs_.push_back({1s});
+  for (const char* peer : {"@any", "a", "@any"}) {
+    for (JobProducer* producer : {&p_, &p_, &second_outbox, &q_}) producer->send(peer, "0", 16);
+    EXPECT_TRUE(finish_within(5s));
+  }
+  EXPECT_EQ(jobs_[0].runs, 12);
+}
+
+TEST_F(DurableJobs, OutagesOfTheProducerDoNotUseUpTheDeliveriesOfARunningJob) {
+  for (const char* name : {"a", "b"}) add_consumer(name);
+  JobProducer& producer = add_producer("p", 2);
+  run_for(3s);
+  send(producer, 1, 10min);
+  for (int outage = 0; outage < 4; ++outage) {
+    run_for(1min);
+    for (const char* name : {"a", "b", "hub"}) net_.link("p", name, {.loss = 1});
+    run_for(1min);
+    for (const char* name : {"a", "b", "hub"}) net_.link("p", name, {.rtt = rtt_});
+  }
+  EXPECT_TRUE(finish_within(3min));
+  EXPECT_EQ(producer.dead_letters(), 0u);
+  expect_each_ran_once();
+}
+
+// Its jobs have no label, so nothing tells two with the same id apart.
+TEST_F(DurableJobs, JobsOfAProducerOf04AreNeverMerged) {
+  add_consumer("a", {.concurrency = 2});
+  run_for(3s);
+  jobs_.push_back({1s});
+  for (int i = 0; i < 4; ++i) {
+    api::Backend::of(net_["p"]).client().start_durable(
+        {.kind = broker::Call::Kind::kAcked,
+         .peer = "@any",
+         .channel = "jobs",
+         .timeout = 1h,
+         .durable = {"0"}},
+        [](const broker::Completed&) {}, nullptr);
+    run_for(600ms);
+  }
+  EXPECT_EQ(jobs_[0].runs, 4);
+}
+
+// The nodes of the healthy worker and of the broken ones.
+class BrokenWorker : public DurableJobs, public ::testing::WithParamInterface<std::string_view> {};
+INSTANTIATE_TEST_SUITE_P(Layouts, BrokenWorker, ::testing::Values("ab", "aa", "aab", "abc"));
+
+TEST_P(BrokenWorker, KillsNoJobWhileTheHealthyOneIsBusy) {
+  for (const char node : GetParam()) {
+    Consumer& added = add_consumer(std::string(1, node));
+    added.is_broken = &added != &consumers_.front();
+  }
+  run_for(3s);
+  send(p_, 4, 10min);
+  send(p_, 20, 10s);
+  EXPECT_TRUE(finish_within(44min));  // the healthy worker is never idle
+  EXPECT_EQ(p_.dead_letters(), 0u);
+  expect_each_ran_once();
+  // A node with both kinds of worker ties with the other broken ones after its first failure.
+  for (const Job& job : jobs_) EXPECT_LE(job.delivery_count, 2 * (GetParam().size() - 1));
+}
+
+TEST_F(DurableJobs, RetryThatWaitsForABusyWorkerBlocksNoOtherJob) {
+  add_consumer("a");
+  run_for(3s);
+  send(p_, 1, 1h);
+  run_for(1s);
+  add_consumer("b");
+  run_for(3s);
+  send(p_, 1, 1ms);
+  jobs_.back().failures_left = 1;
+  run_for(5s);
+  send(p_, 50, 1ms);
+  run_for(5s);
+  EXPECT_EQ(std::ranges::count(jobs_, 1, &Job::runs), 51);
+  EXPECT_EQ(jobs_[1].runs, 0);
+  EXPECT_TRUE(finish_within(1h));
+}
+
+TEST_F(DurableJobs, RetryDoesNotWaitForAWorkerThatHangs) {
+  add_consumer("a", {.max_running_time = 10s}).duration = kForever;
+  run_for(3s);
+  send(p_, 1, 1ms);
+  run_for(1s);
+  add_consumer("b");
+  EXPECT_TRUE(finish_within(15s));
+  send(p_, 1, 1ms);
+  jobs_.back().failures_left = 1;
+  send(p_, 200, 1s);
+  EXPECT_TRUE(run_until([&] { return jobs_[1].runs > 0; }, 1min));
+}
+
+TEST_F(DurableJobs, JobThatFailsEverywhereBecomesADeadLetter) {
+  for (const char* name : {"a", "a", "b"}) add_consumer(name);
+  run_for(3s);
+  send(p_, 1, 1ms);
+  jobs_[0].failures_left = 100;
+  EXPECT_TRUE(finish_within(7min));
+  EXPECT_EQ(p_.dead_letters(), 1u);
+  EXPECT_EQ(jobs_[0].failures_left, 80);
 }
 
 class RandomJobs : public DurableJobs, public ::testing::WithParamInterface<int> {};

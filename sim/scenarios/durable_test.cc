@@ -24,7 +24,7 @@ class DurableAttempt : public ::testing::TestWithParam<std::string>, protected W
     world_.run_for(5s);
   }
   // As an outbox does for a message without a TTL.
-  void send(std::size_t bytes) {
+  void send(std::size_t bytes, JobHistory history = {}) {
     network_.node(alice_)->messages().submit(world_.now(),
                                              {.kind = node::Outgoing::Kind::kAcked,
                                               .call = 1,
@@ -32,7 +32,8 @@ class DurableAttempt : public ::testing::TestWithParam<std::string>, protected W
                                               .channel = "jobs",
                                               .payload = std::make_shared<ByteVector>(bytes),
                                               .deadline = world_.now() + 24h * 365,
-                                              .durable = {.id = "17", .is_tracked = true}});
+                                              .durable = {.id = "17", .is_tracked = true},
+                                              .history = std::move(history)});
     world_.poke(alice_);
   }
   bool wait_for_result(Nanoseconds limit) {
@@ -64,6 +65,21 @@ TEST_P(DurableAttempt, SlowTransferIsSentOnce) {
   EXPECT_EQ(received_, 1u);
   // Headers and the transport's own retransmissions add up to 30% on this link, to any message.
   EXPECT_LT(sent_bytes_, kBytes * 3 / 2);
+}
+
+// A program on a node of 0.4 can handle the requests of all channels, including this one.
+TEST_P(DurableAttempt, SearchSkipsAConsumerOf04) {
+  send(16);
+  ASSERT_TRUE(wait_for_result(5s));
+  result_.reset();
+  node::Node& bob = *network_.node(bob_);
+  bob.receiver().subscribe(node::kJobSearchChannel,
+                           node::KcpStreamKind::kRequests);  // never replies
+  network_.node(alice_)->sessions().find(bob.self().id)->hello.set_negotiated({.version = 5});
+  send(16, {.may_be_held = true});
+  ASSERT_TRUE(wait_for_result(1s));
+  EXPECT_FALSE(result_->error);
+  EXPECT_EQ(received_, 2u);
 }
 
 TEST_P(DurableAttempt, EndsWithoutProgress) {

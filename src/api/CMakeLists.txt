@@ -23,7 +23,7 @@ endif()
 # Serves library clients on a node, in their own process or in the daemon. Sans-I/O.
 ginnel_module(broker NODE
   SOURCES broker/broker.cc broker/consumer_credit.cc
-    broker/distributor.cc broker/protocol.cc broker/stream_broker.cc
+    broker/distributor.cc broker/job_ledger.cc broker/protocol.cc broker/stream_broker.cc
     broker/endpoints.cc broker/endpoints_parse.cc
     broker/watch_broker.cc
   DEPS ginnel::base ginnel_node)
@@ -36,7 +36,8 @@ ginnel_module(api NODE
     client/receive_queue.cc client/send_queue.cc client/stream_table.cc client/watch_table.cc
     kv.cc client/kv_calls.cc
   DEPS ginnel_api_common ginnel_broker
-  TESTS api_test.cc broker/protocol_test.cc client/load_shedder_test.cc client/wakeup_test.cc)
+  TESTS api_test.cc broker/job_ledger_test.cc broker/protocol_test.cc client/load_shedder_test.cc
+    client/wakeup_test.cc)
 
 # Its two backends: a node inside the process, and a client of the local daemon.
 if(WIN32)

@@ -3,6 +3,7 @@
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_set.h"
 #include "proto/wire/health.h"
+#include "proto/wire/job_search.h"
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/parcel.h"
@@ -85,6 +86,8 @@ void check_parcel(ConstBytes body) {
   const Reply reply = parse_reply(body);
   GINNEL_ASSERT(equal(parse_reply(encode_reply(reply)).data, reply.data));
   GINNEL_ASSERT(parse_reply(encode_reply(reply)).headers == reply.headers);
+  if (const auto search = parse_job_search(body))
+    GINNEL_ASSERT(equal(encode_job_search(*search), body));
   const auto parcel = parse_parcel(body);
   if (!parcel) return;
   ByteVector prefix = to_bytes(parcel->header);

@@ -486,6 +486,58 @@ def test_attached_outbox_outlasts_its_daemon(api, shared_hub, sink, path, channe
     assert deduplicated(received) == ids
 
 
+@pytest.mark.parametrize("peer", ["sink", "@any"])
+@pytest.mark.parametrize("restarted", ["outbox", "program", "daemon"])
+def test_returning_producer_adopts_running_jobs_and_results(api, shared_hub, bob, sink, path, channel, exit_stack, peer,
+                                                            restarted):
+    daemon, started, may_end = join(shared_hub, next(NAMES)), [], {name: threading.Event() for name in ("short", "long")}
+    daemon.up()
+    exit_stack.callback(daemon.shut_down)
+
+    def work(message):
+        started.append(message.text)
+        may_end[message.text].wait(3 * TIMEOUT)
+
+    with api.Node.attach(bob.dir) as other, contextlib.ExitStack() as running:
+        for worker in (sink, other):
+            running.enter_context(worker.on_message(channel, work, concurrency=4))
+        for event in may_end.values():
+            running.callback(event.set)
+        producer = api.Node.attach(daemon.dir)
+        running.callback(lambda: producer.close())
+        outbox = producer.open_outbox(path)
+        for name in may_end:
+            outbox.send(peer, channel, name)
+        wait_for("both jobs run", lambda: len(started) == 2)
+        for _ in range(3):
+            if restarted == "daemon":
+                daemon.stop(signal.SIGKILL)
+                may_end["short"].set()
+                daemon.up()
+            else:
+                outbox.close()
+                if restarted == "program":
+                    producer.close()
+                    producer = api.Node.attach(daemon.dir)
+                may_end["short"].set()
+                outbox = producer.open_outbox(path)
+            wait_for("the short job has ended", lambda: outbox.pending == 1)
+        may_end["long"].set()
+        outbox.flush(TIMEOUT)
+    assert sorted(started) == ["long", "short"]
+
+
+@pytest.mark.parametrize("peer", ["sink", "@any"])
+def test_id_that_is_used_again_is_delivered_again(api, bob, sink, path, channel, peer):
+    received = record_ids(sink, channel)
+    with api.Node.attach(bob.dir) as producer:
+        for _ in range(3):
+            with producer.open_outbox(path) as outbox:
+                outbox.send(peer, channel, "same", id="nightly")
+                outbox.flush(TIMEOUT)
+    assert received == ["nightly"] * 3
+
+
 FORKER = r"""
 import os, signal, sys, ginnel
 node = ginnel.Node.attach(sys.argv[1])

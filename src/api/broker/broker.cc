@@ -9,12 +9,13 @@
 #include "node/members/gossip/cluster.h"
 #include "node/node.h"
 #include "node/reporting/status_view.h"
+#include "proto/wire/job_search.h"
 
 namespace ginnel::broker {
 namespace {
 
 // Beyond this, the oldest reply that its requester has not read is dropped.
-constexpr std::size_t kEndpointRepliesMax = 4096;
+constexpr std::size_t kOwnRepliesMax = 4096;
 // Far above any valid query. Bounds the memory for decoding one.
 constexpr std::size_t kQueryDataBytesMax = std::size_t{16} << 10;
 // Likewise for a change of tags, which may overflow into the metadata store.
@@ -82,7 +83,8 @@ Broker::Broker(node::Node& core, PortBinder* binder)
     : core_(core),
       distributor_(core, std::bind_front(&Broker::notify, this)),
       streams_(core, binder, std::bind_front(&Broker::notify, this)) {
-  core_.receiver().subscribe(node::kEndpointsChannel, node::KcpStreamKind::kRequests);
+  for (const std::string_view channel : {node::kEndpointsChannel, node::kJobSearchChannel})
+    core_.receiver().subscribe(channel, node::KcpStreamKind::kRequests);
 }
 
 Broker::ClientId Broker::connect(Sink sink, StreamBroker::User user) {
@@ -250,7 +252,7 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
   if (!admit(session, call)) return;
   const bool waits = call.kind == Call::Kind::kWaitingRequest;
   core_.messages().submit(
-      now, {.kind = call.kind == Call::Kind::kAcked ? Kind::kAcked : Kind::kRequest,
+      now, {.kind = call.is_acked() ? Kind::kAcked : Kind::kRequest,
             .call = next_id_,
             .peer_text = call.peer,
             .channel = call.channel,
@@ -259,7 +261,8 @@ void Broker::start_call(Instant now, Session& session, const Call& call) {
             .unserved = waits ? node::WhenUnserved::kWait : node::WhenUnserved::kFail,
             .durable = call.durable,
             .reports_acceptance = call.reports_acceptance,
-            .headers = call.headers});
+            .headers = call.headers,
+            .history = call.history});
 }
 
 bool Broker::apply(Instant now, Session& session, const Call& call) {
@@ -271,6 +274,7 @@ bool Broker::apply(Instant now, Session& session, const Call& call) {
       break;
     case Kind::kOnline: await_online(session, call); break;
     case Kind::kAcked:
+    case Kind::kRepeatedJob:
     case Kind::kRequest:
     case Kind::kWaitingRequest: start_call(now, session, call); break;
     case Kind::kDatagram: send_datagram(now, session.id, call); break;
@@ -393,13 +397,32 @@ void Broker::serve_endpoints(Instant now, const Id& peer) {
   const std::string text = describe_endpoints(core_.local_endpoints());
   const Payload reply = make_payload(wire::encode_reply({.data = bytes_of(text)}));
   while (const auto request = core_.receiver().take(now, peer, node::kEndpointsChannel,
+                                                    node::KcpStreamKind::kRequests))
+    send_own_reply(now, *request, reply);
+}
+
+// A peer learns only about its own jobs, so this needs no access rule.
+void Broker::serve_job_searches(Instant now, const Id& peer) {
+  while (const auto request = core_.receiver().take(now, peer, node::kJobSearchChannel,
                                                     node::KcpStreamKind::kRequests)) {
-    if (endpoint_replies_.size() == kEndpointRepliesMax)
-      core_.messages().cancel(endpoint_replies_.extract(endpoint_replies_.begin()).value(),
-                              node_full_error());
-    endpoint_replies_.insert(++next_id_);
-    core_.messages().submit(now, node::Outgoing::reply(*request, reply, next_id_));
+    const auto search = wire::parse_job_search(request->data);
+    if (!search) {
+      core_.receiver().reject(*request, wire::MessageNack::Code::kDenied);
+      continue;
+    }
+    const node::Flow flow{peer, {node::KcpStreamKind::kMessages, search->channel}};
+    ByteVector found;
+    for (const std::uint64_t label : search->labels)
+      found.push_back(std::byte{distributor_.has_job(flow, label)});
+    send_own_reply(now, *request, make_payload(wire::encode_reply({.data = found})));
   }
+}
+
+void Broker::send_own_reply(Instant now, const node::IncomingParcel& request, Payload reply) {
+  if (own_replies_.size() == kOwnRepliesMax)
+    core_.messages().cancel(own_replies_.extract(own_replies_.begin()).value(), node_full_error());
+  own_replies_.insert(++next_id_);
+  core_.messages().submit(now, node::Outgoing::reply(request, std::move(reply), next_id_));
 }
 
 void Broker::handle(Instant now, const node::Event& event) {
@@ -410,9 +433,11 @@ void Broker::handle(Instant now, const node::Event& event) {
     end_online_waits();
   const auto* ready = std::get_if<node::RequestReady>(&event);
   if (ready && ready->channel == node::kEndpointsChannel) return serve_endpoints(now, ready->from);
+  if (ready && ready->channel == node::kJobSearchChannel)
+    return serve_job_searches(now, ready->from);
   if (const auto* gossip = std::get_if<node::GossipEvent>(&event)) queries_.handle(gossip->event);
   if (const auto* settled = std::get_if<node::BatchSettled>(&event)) {
-    endpoint_replies_.erase(settled->call);
+    own_replies_.erase(settled->call);
     settle(settled->call);
   } else if (const auto* lost = std::get_if<node::Undelivered>(&event)) {
     const auto it = batches_.find(lost->call);

@@ -80,6 +80,8 @@ class Broker {
   bool start_status(Instant now, Session& session, const Call& call);
   void send_datagram(Instant now, ClientId client, const Call& call);
   void serve_endpoints(Instant now, const Id& peer);
+  void serve_job_searches(Instant now, const Id& peer);
+  void send_own_reply(Instant now, const node::IncomingParcel& request, Payload reply);
   bool admit(Session& session, const Call& call);
   bool start_kv_call(Instant now, Session& session, const Call& call);
   void start_call(Instant now, Session& session, const Call& call);
@@ -97,7 +99,7 @@ class Broker {
   node::LookupWaiter lookups_;
   WatchBroker watches_{core_, lookups_, std::bind_front(&Broker::notify, this)};
   swim::QueryCollector queries_;
-  std::set<std::uint64_t> endpoint_replies_;  // the calls of those that are unsettled
+  std::set<std::uint64_t> own_replies_;  // the calls of those that are unsettled
   std::map<ClientId, Session> sessions_;
   std::map<std::uint64_t, Origin> calls_;  // by the core's call
   std::map<std::uint64_t, Batch> batches_;

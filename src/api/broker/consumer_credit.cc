@@ -3,6 +3,7 @@
 // 1. A job goes to a subscription with a free slot, or else waits in its program.
 // 2. Each producer is granted credit for the slots that it can use.
 // 3. A job that is held is reported to its producer, as long as its program answers probes.
+// 4. A further attempt of a job that is held, or was handled, starts no handler.
 #include <algorithm>
 
 #include "api/broker/distributor.h"
@@ -51,6 +52,10 @@ bool Distributor::narrow_for_job(Instant now, const node::IncomingParcel& job,
   // forever. A job needs only one, and goes to the one that is expected to start it first.
   if (!job.is_to_any())
     return std::ranges::none_of(consumers, [&](const auto* each) { return is_stuck(*each); });
+  std::erase_if(consumers, [&](const Subscriber* consumer) { return is_stuck(*consumer); });
+  // The producer sees only this node, so it cannot keep a retry from a broken program here.
+  if (const JobLedger::Record* record = ledger_.find(job))
+    keep_least_failed(consumers, record->failed_by, &Subscriber::serial);
   keep_usable(now, job.flow, consumers);
   const auto wait = [](const Subscriber* consumer) {
     if (consumer->open_jobs < consumer->concurrency) return 0ns;
@@ -64,16 +69,65 @@ bool Distributor::narrow_for_job(Instant now, const node::IncomingParcel& job,
   return true;
 }
 
-void Distributor::open_job(Instant now, Subscriber& consumer, const node::IncomingParcel& job,
-                           std::uint64_t delivery) {
-  ++consumer.open_jobs;
-  JobFlow& flow = job_flows_[job.flow];
-  flow.jobs.emplace(std::pair(job.id, delivery), consumer.client);
-  flow.is_to_any = job.is_to_any();
+Distributor::OpenParcel* Distributor::find_job(const node::Flow& flow, std::uint64_t label) const {
+  const auto state = job_flows_.find(flow);
+  if (state == job_flows_.end()) return nullptr;
+  const auto job = state->second.by_label.find(label);
+  if (job == state->second.by_label.end() || !job->second->needs_ack) return nullptr;
+  return job->second.get();
+}
+
+bool Distributor::has_job(const node::Flow& flow, std::uint64_t label) const {
+  const JobLedger::Record* record = ledger_.find(flow, label);
+  return (record && record->is_handled) || find_job(flow, label);
+}
+
+// An outbox that has restarted, or was cut off, repeats the jobs whose results it lacks. Returns
+// true if the attempt has got the earlier result, or has taken the place of the earlier parcel.
+bool Distributor::adopt_job(Instant now, const node::IncomingParcel& attempt) {
+  if (const JobLedger::Record* record = ledger_.find(attempt); record && record->is_handled) {
+    note_attempt(now, attempt);
+    core_.receiver().acknowledge(attempt);
+    return true;
+  }
+  OpenParcel* const open = find_job(attempt.flow, attempt.durable.label);
+  if (!open || open->parcel.durable.id != attempt.durable.id) return false;
+  node::IncomingParcel& job = open->parcel;
+  auto& jobs = note_attempt(now, attempt).jobs;
+  if (job.id == attempt.id) return true;  // only a faulty producer repeats an ID
+  // If the producer's node still waits for the earlier parcel, that occupies its credit.
+  core_.receiver().reject(job, NackCode::kAborted);
+  for (auto it = jobs.lower_bound({job.id, 0}); it != jobs.end() && it->first.first == job.id;) {
+    auto entry = jobs.extract(it++);
+    entry.key().first = attempt.id;
+    jobs.insert(std::move(entry));
+  }
+  job.id = attempt.id;
+  job.deadline = attempt.deadline;
+  // An outbox counts each attempt that fails after its handler has started. If we announced the
+  // start again, repeated outages would turn one long delivery into a dead letter.
+  open->is_counted = open->has_started && attempt.durable.deliveries > job.durable.deliveries;
+  if (open->has_started && !open->is_counted) core_.receiver().announce(job);
+  return true;
+}
+
+Distributor::JobFlow& Distributor::note_attempt(Instant now, const node::IncomingParcel& attempt) {
+  JobFlow& flow = job_flows_[attempt.flow];
+  flow.is_to_any = attempt.is_to_any();
   flow.is_grant_due = true;
   flow.last_used = now;
   if (!report_at_) report_at_ = now + node::kJobReportInterval;
   grant_soon(now);
+  return flow;
+}
+
+void Distributor::open_job(Instant now, Subscriber& consumer,
+                           const std::shared_ptr<OpenParcel>& open, std::uint64_t delivery) {
+  const node::IncomingParcel& job = open->parcel;
+  ++consumer.open_jobs;
+  JobFlow& flow = note_attempt(now, job);
+  flow.jobs.emplace(std::pair(job.id, delivery), consumer.client);
+  if (job.durable.label != 0) flow.by_label[job.durable.label] = open;
 }
 
 void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& delivery,
@@ -86,6 +140,8 @@ void Distributor::close_job(Instant now, ClientId client, const OpenDelivery& de
   if (it == subscribers.end() || it->second.open_jobs == 0) return;
   Subscriber& consumer = it->second;
   --consumer.open_jobs;
+  if (command.outcome == Settle::Outcome::kFailed && !delivery.is_overdue)
+    ledger_.record_failure(job, consumer.serial);
   if (delivery.is_overdue) --consumer.overdue_jobs;
   // A recalled job has waited behind a long one, so the average no longer predicts anything.
   if (delivery.open->is_recalled && command.outcome == Settle::Outcome::kDeclined)
@@ -99,8 +155,15 @@ void Distributor::forget_job(Instant now, ClientId client, std::uint64_t deliver
                              const node::IncomingParcel& job) {
   job_deadlines_.stop({client, delivery});
   if (const auto flow = job_flows_.find(job.flow); flow != job_flows_.end()) {
-    flow->second.jobs.erase({job.id, delivery});
-    flow->second.last_used = now;
+    JobFlow& state = flow->second;
+    state.jobs.erase({job.id, delivery});
+    state.last_used = now;
+    // A message to this node by name has a delivery for each consumer.
+    const auto other = state.jobs.lower_bound({job.id, 0});
+    const bool is_last = other == state.jobs.end() || other->first.first != job.id;
+    const auto labeled = state.by_label.find(job.durable.label);
+    if (is_last && labeled != state.by_label.end() && &labeled->second->parcel == &job)
+      state.by_label.erase(labeled);
   }
   grant_soon(now);
 }
@@ -126,6 +189,7 @@ void Distributor::time_out_job(Instant now, ClientId client, std::uint64_t deliv
   const auto consumer = state.subscribers.find(overdue.subscription);
   if (consumer == state.subscribers.end()) return;
   overdue.is_overdue = true;
+  ledger_.record_failure(overdue.open->parcel, consumer->second.serial);
   if (++consumer->second.overdue_jobs < consumer->second.concurrency) return;
   // The jobs that are queued behind the hung handlers would never start, and so never time out.
   for (const auto& [number, held] : state.deliveries) {
@@ -157,7 +221,7 @@ void Distributor::recall(const node::JobRecalled& request) {
   if (job == flow->second.jobs.end() || job->first.first != request.id) return;
   const OpenDelivery& held = clients_.at(job->second).deliveries.at(job->first.second);
   OpenParcel& open = *held.open;
-  if (!open.parcel.is_to_any() || std::exchange(open.is_recalled, true)) return;
+  if (!open.parcel.is_to_any() || open.is_counted || std::exchange(open.is_recalled, true)) return;
   // If the handler has already started, the producer must learn that, or it would keep recalling.
   open.parcel.durable.is_tracked = true;
   notify_(job->second, Recall{held.subscription, request.from, job->first.second});

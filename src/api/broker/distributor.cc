@@ -242,6 +242,7 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
 
 void Distributor::distribute(Instant now, node::IncomingParcel parcel,
                              const Subscribers& subscribers) {
+  if (parcel.durable && adopt_job(now, parcel)) return;
   const auto& [consumers, observers] = subscribers;
   const bool is_published = parcel.is_transient && !parcel.is_call();
   // Only observers are subscribed, and no consumer is expected. They confirm the message, or its
@@ -312,6 +313,8 @@ void Distributor::deliver(Instant now, OpenParcel next,
   if (parcel.durable && parcel.is_to_any()) ++flows_[window].unordered_parcels;
   // One subscriber's acknowledgment must not let the message expire for another.
   const bool may_expire = parcel.is_call() && open->needs_ack && recipients.size() == 1;
+  wire::Durable durable = parcel.durable;
+  if (parcel.is_to_any()) durable.label = 0;  // a program needs labels only to keep the order
   for (Subscriber* subscriber : recipients) {
     Client& client = clients_.at(subscriber->client);
     ++last_delivery_;
@@ -321,7 +324,7 @@ void Distributor::deliver(Instant now, OpenParcel next,
         last_delivery_,
         OpenDelivery{open, subscriber->id, subscriber->is_observer, subscriber->max_running_time});
     if (parcel.durable && !subscriber->is_observer)
-      open_job(now, *subscriber, parcel, last_delivery_);
+      open_job(now, *subscriber, open, last_delivery_);
     client.windows(subscriber->is_observer).add(window, delivery_cost(parcel));
     if (parcel.is_request())
       requests_.insert({parcel.flow.peer, parcel.id, subscriber->client, last_delivery_});
@@ -333,7 +336,7 @@ void Distributor::deliver(Instant now, OpenParcel next,
                     .channel = parcel.flow.key.channel,
                     .is_call = parcel.is_call(),
                     .deadline = may_expire ? *parcel.deadline : now + kTimeoutMax,
-                    .durable = parcel.durable,
+                    .durable = durable,
                     .buffer = parcel.buffer,
                     .offset = parcel.buffer->size() - data.size(),
                     .headers = parcel.headers});
@@ -425,6 +428,7 @@ void Distributor::send_ack(Instant now, const OpenParcel& open) {
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;
   if (open.is_lent) return finish_observed(now, open);
+  if (outcome == Outcome::kHandled) ledger_.record_success(open.parcel);
   if (outcome == Outcome::kHandled) return receiver.acknowledge(open.parcel);
   if (outcome == Outcome::kFailed) return receiver.reject(open.parcel, Code::kHandlerFailed);
   if (outcome == Outcome::kRejected) return receiver.reject(open.parcel, Code::kRejected);

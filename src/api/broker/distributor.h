@@ -15,6 +15,7 @@
 #pragma once
 #include <functional>
 
+#include "api/broker/job_ledger.h"
 #include "api/broker/protocol.h"
 #include "node/channels/kcp_send_stream.h"
 #include "node/core/events.h"
@@ -52,6 +53,8 @@ class Distributor {
   // Tells the senders that the outcome of the client's deliveries is unknown.
   void disconnect(Instant now, ClientId client);
   void handle(Instant now, const node::Event& event);
+  // Whether a further attempt of the durable message would join a delivery or get its result.
+  bool has_job(const node::Flow& flow, std::uint64_t label) const;
 
  private:
   struct Subscriber {
@@ -84,6 +87,7 @@ class Distributor {
     bool is_incomplete = false;  // some subscription has not handled it
     bool has_started = false;    // as far as we know
     bool is_recalled = false;
+    bool is_counted = false;  // its outbox has counted this delivery for an earlier attempt
   };
   struct OpenDelivery {
     std::shared_ptr<OpenParcel> open;
@@ -124,6 +128,7 @@ class Distributor {
   // The durable messages of one producer and channel.
   struct JobFlow {
     std::map<std::pair<std::uint64_t, std::uint64_t>, ClientId> jobs;  // by parcel and delivery
+    std::map<std::uint64_t, std::shared_ptr<OpenParcel>> by_label;     // the latest of those
     node::JobCredit granted;
     Instant last_used;
     bool is_to_any = false;     // the latest of them
@@ -150,7 +155,10 @@ class Distributor {
   void keep_usable(Instant now, const node::Flow& flow, std::vector<Subscriber*>& consumers) const;
   bool narrow_for_job(Instant now, const node::IncomingParcel& job,
                       std::vector<Subscriber*>& consumers) const;
-  void open_job(Instant now, Subscriber& consumer, const node::IncomingParcel& job,
+  OpenParcel* find_job(const node::Flow& flow, std::uint64_t label) const;
+  bool adopt_job(Instant now, const node::IncomingParcel& attempt);
+  JobFlow& note_attempt(Instant now, const node::IncomingParcel& attempt);
+  void open_job(Instant now, Subscriber& consumer, const std::shared_ptr<OpenParcel>& open,
                 std::uint64_t delivery);
   void close_job(Instant now, ClientId client, const OpenDelivery& delivery, const Settle& command);
   void forget_job(Instant now, ClientId client, std::uint64_t delivery,
@@ -175,6 +183,7 @@ class Distributor {
   node::Selector<std::uint64_t> selector_;   // by Subscriber::serial
   std::set<OpenRequest> requests_;           // the deliveries that can still be canceled
   std::map<node::Flow, JobFlow> job_flows_;  // those that have jobs or wait for a free slot
+  JobLedger ledger_;
   DeadlineQueue<std::pair<ClientId, std::uint64_t>> job_deadlines_;  // by delivery
   std::optional<Instant> grant_at_, report_at_;
   Instant granted_at_;

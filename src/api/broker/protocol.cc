@@ -3,6 +3,7 @@
 #include <bit>
 #include <tuple>
 
+#include "base/peer_spec.h"
 #include "base/problem_ids.h"
 
 namespace ginnel::broker {
@@ -32,6 +33,7 @@ auto fields(Is<Call> auto& v) {
   return std::tie(v.call, v.kind, v.peer, v.channel, v.timeout, v.data, v.durable,
                   v.reports_acceptance, v.headers);
 }
+auto fields(Is<JobHistory> auto& v) { return std::tie(v.may_be_held, v.failed_by); }
 auto fields(Is<Subscribe> auto& v) { return std::tie(v.subscription, v.topic); }
 auto fields(Is<Unsubscribe> auto& v) { return std::tie(v.subscription); }
 auto fields(Is<Begin> auto& v) { return std::tie(v.delivery); }
@@ -180,8 +182,12 @@ class Encoder {
     grow(1).u8(static_cast<std::uint8_t>(variant.index()));
     std::visit([this](const auto& value) { this->put(value); }, variant);
   }
-  void put(const HasFields auto& value) {
+  template <HasFields Structure>
+  void put(const Structure& value) {
     std::apply([this](const auto&... field) { (this->put(field), ...); }, fields(value));
+    if constexpr (Is<Structure, Call>) {
+      if (value.kind == Call::Kind::kRepeatedJob) put(value.history);
+    }
   }
 
   ByteVector& out_;
@@ -254,6 +260,9 @@ class Decoder {
   template <HasFields Structure>
   void get(Structure& value) {
     std::apply([this](auto&... field) { (this->get(field), ...); }, fields(value));
+    if constexpr (Is<Structure, Call>) {
+      if (value.kind == Call::Kind::kRepeatedJob) get(value.history);
+    }
   }
 
   Reader r_;
@@ -268,6 +277,9 @@ bool is_valid(const Send& send) {
          send.peer.size() <= (send.kind == Send::Kind::kPublish ? 0 : kPeerTextBytesMax);
 }
 bool is_valid(const Call& call) {
+  if (call.kind == Call::Kind::kRepeatedJob && (!call.durable || !is_any_target(call.peer)))
+    return false;
+  if (call.history.failed_by.size() > kJobFailuresMax) return false;
   return call.timeout >= 0ns && call.timeout <= kTimeoutMax &&
          call.peer.size() <= kPeerTextBytesMax && call.channel.size() <= wire::kChannelBytesMax &&
          !(call.sends_parcel() && !is_valid_channel(call.channel)) &&

@@ -15,6 +15,7 @@
 #include "api/broker/stream_protocol.h"
 #include "api/broker/watch_protocol.h"
 #include "base/instant.h"
+#include "base/job_history.h"
 #include "proto/wire/parcel.h"
 
 namespace ginnel::broker {
@@ -107,7 +108,8 @@ struct Call {
     kOnline,         // fails with the reason if the node is offline; see Broker::await_online()
     kStatus,         // see CallData
     kSubscriptionsVersion,  // the result identifies the subscriptions so far
-    kVisible,  // `data` is such a result; fails with kTimeout until the other nodes know them
+    kVisible,      // `data` is such a result; fails with kTimeout until the other nodes know them
+    kRepeatedJob,  // like kAcked, with `history`; since version 6
     kCount
   };
   std::uint64_t call = 0;
@@ -119,9 +121,11 @@ struct Call {
   wire::Durable durable = {};
   bool reports_acceptance = false;  // with Progressed; see node::Outgoing
   std::string headers = {};         // a header block
+  JobHistory history = {};          // encoded only for kRepeatedJob
 
+  bool is_acked() const { return kind == Kind::kAcked || kind == Kind::kRepeatedJob; }
   bool sends_parcel() const {
-    return kind == Kind::kAcked || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
+    return is_acked() || kind == Kind::kRequest || kind == Kind::kWaitingRequest;
   }
 };
 // The client chooses `subscription`.

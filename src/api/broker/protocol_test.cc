@@ -36,5 +36,24 @@ TEST(AttachProtocol, AnErrorSurvivesAHintOfALaterRelease) {
   EXPECT_EQ(error.remedy, Remedy::kNone);
 }
 
+// A daemon of 0.4 gets a repeated job as kAcked, and accepts no further field.
+TEST(AttachProtocol, OnlyARepeatedJobCarriesItsHistory) {
+  const auto frame_of = [](const Call& call) {
+    ByteVector out;
+    append_frame(out, Command(call));
+    return out;
+  };
+  Call call{.kind = Call::Kind::kAcked, .peer = "@any", .channel = "jobs", .durable = {"id"}};
+  const ByteVector plain = frame_of(call);
+  call.history = {true, {Id(Role::kPeer, {1})}};
+  EXPECT_EQ(frame_of(call), plain);
+  call.kind = Call::Kind::kRepeatedJob;
+  const ByteVector frame = frame_of(call);
+  ConstBytes input(frame);
+  const JobHistory history = std::get<Call>(pop_command(input).value()).history;
+  EXPECT_TRUE(history.may_be_held);
+  EXPECT_EQ(history.failed_by, call.history.failed_by);
+}
+
 }  // namespace
 }  // namespace ginnel::broker

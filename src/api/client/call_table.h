@@ -23,8 +23,8 @@ class CallTable : public std::enable_shared_from_this<CallTable> {
     return add(std::move(call), {.done = std::move(done)}, token);
   }
   // Calls `accepted`, which is like Done, if a consumer has credit for the message.
-  void start_durable(broker::Call call, Done done, std::function<void()> accepted) {
-    add(std::move(call), {.done = std::move(done), .progressed = std::move(accepted)}, {});
+  std::uint64_t start_durable(broker::Call call, Done done, std::function<void()> accepted) {
+    return add(std::move(call), {.done = std::move(done), .progressed = std::move(accepted)}, {});
   }
   void lock(broker::Call call, LockDone done, Lock::OnLost on_lost, const CancelToken& token);
   bool has_writes() const;

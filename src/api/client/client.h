@@ -37,9 +37,10 @@ class Client {
   std::uint64_t start(broker::Call call, CallTable::Done done, const CancelToken& token = {});
   // Like start(), for a message that has passed check_message(). Sets Call::reports_acceptance if
   // there is an `accepted`.
-  void start_durable(broker::Call call, CallTable::Done done, std::function<void()> accepted) {
+  std::uint64_t start_durable(broker::Call call, CallTable::Done done,
+                              std::function<void()> accepted) {
     call.reports_acceptance = accepted != nullptr;
-    calls_->start_durable(std::move(call), std::move(done), std::move(accepted));
+    return calls_->start_durable(std::move(call), std::move(done), std::move(accepted));
   }
   // Like start(), if only the data of the result matters.
   void fetch(broker::Call call, ResultCallback<ByteVector> done, const CancelToken& token = {});

@@ -413,6 +413,7 @@ void ReceiveQueue::Subscriber::finish_messages(Instant now, Incoming& incoming) 
   const broker::Deliver& delivery = incoming.delivery;
   if (!delivery.durable || incoming.has_next()) return;
   forget_label(delivery.from, delivery.durable.after);
+  forget_label(delivery.from, delivery.durable.label);  // of an earlier attempt
   if (delivery.durable.label == 0 || incoming.has_failed()) return;
   if (labels.size() >= kLabelsMax) {
     const auto oldest = labels.lower_bound({delivery.from, 0});

@@ -51,7 +51,7 @@ class Model final : private Storage {
   }
   void open() {
     storage_ = SqliteStorage::open(file.path()).value();
-    sequence_ = storage_->recovered().newest;
+    sequence_ = first_sequence(storage_->recovered(), rng) - 1;
     scheduler_.emplace(now, wall(), static_cast<Storage&>(*this), options, rng.fork("run"));
   }
   void restart(Nanoseconds downtime = 0s) {

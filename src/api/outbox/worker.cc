@@ -1,5 +1,7 @@
 #include "api/outbox/worker.h"
 
+#include "api/outbox/attempt_call.h"
+#include "base/peer_spec.h"
 #include "io/clock.h"
 #include "io/signals_blocked.h"
 
@@ -40,7 +42,7 @@ OutboxWorker::OutboxWorker(Backend& backend, const OutboxOptions& options)
       on_expired_(Listener<Expired>::make(executor_, options.on_expired)) {}
 
 void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
-  next_sequence_ = storage->recovered().newest + 1;
+  next_sequence_ = outbox::first_sequence(storage->recovered(), rng);
   oldest_ = storage->usage().oldest.value_or(next_sequence_);
   pending_ = storage->usage().messages;
   thread_ = io::thread_without_signals(
@@ -169,6 +171,7 @@ void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
 }
 
 void OutboxWorker::finish() {
+  executor_->post([self = shared_from_this()] { self->cancel_jobs(); });
   std::unique_lock lock(mutex_);
   has_stopped_ = true;
   const auto callbacks = std::exchange(on_stopped_, {});
@@ -236,25 +239,27 @@ void OutboxWorker::publish(const outbox::Storage& storage, const outbox::Schedul
 
 void OutboxWorker::transmit(std::vector<outbox::Attempt>& burst) {
   for (outbox::Attempt& attempt : burst) {
-    outbox::Entry& entry = attempt.entry;
+    const Sequence sequence = attempt.entry.sequence;
     std::function<void()> accepted;
     if (attempt.reports_acceptance)
-      accepted = std::bind_front(&OutboxWorker::add_accepted, shared_from_this(), entry.sequence);
-    client_.start_durable(
-        {.kind = broker::Call::Kind::kAcked,
-         .peer = std::move(entry.to.peer),
-         .channel = std::move(entry.to.channel),
-         .timeout = attempt.timeout,
-         .data = broker::make_payload(std::move(entry.data)),
-         .durable = {std::move(entry.id), entry.deliveries, attempt.label, attempt.after,
-                     attempt.is_tracked},
-         .headers = std::move(entry.headers)},
-        [self = shared_from_this(), sequence = entry.sequence](broker::Completed result) {
-          self->add_result(sequence,
-                           {std::move(result.error), result.was_delivered, result.is_rejected});
+      accepted = std::bind_front(&OutboxWorker::add_accepted, shared_from_this(), sequence);
+    if (is_any_target(attempt.entry.to.peer)) job_calls_.emplace(sequence, 0);
+    const std::uint64_t call = client_.start_durable(
+        outbox::to_call(std::move(attempt)),
+        [self = shared_from_this(), sequence](broker::Completed result) {
+          self->job_calls_.erase(sequence);
+          self->add_result(sequence, outbox::to_result(std::move(result)));
         },
         std::move(accepted));
+    // The call may have failed at once.
+    if (const auto job = job_calls_.find(sequence); job != job_calls_.end()) job->second = call;
   }
+}
+
+// If the file is opened again, the jobs that still waited in the node would be sent twice, probably
+// to different consumers.
+void OutboxWorker::cancel_jobs() {
+  for (const auto& [sequence, call] : std::exchange(job_calls_, {})) client_.calls().cancel(call);
 }
 
 void OutboxWorker::add_accepted(Sequence sequence) {

@@ -84,6 +84,7 @@ class OutboxWorker final : public Backend::Dependent,
                Sequence next_sequence);
   // --- I/O thread
   void transmit(std::vector<outbox::Attempt>& burst);
+  void cancel_jobs();
   void add_accepted(Sequence sequence);
   void add_result(Sequence sequence, outbox::AttemptResult result);
   // --- Handler thread
@@ -91,7 +92,8 @@ class OutboxWorker final : public Backend::Dependent,
 
   const std::shared_ptr<Executor> executor_;
   const bool has_external_loop_;
-  Client& client_;  // used only on the I/O thread, which it outlives
+  Client& client_;                               // used only on the I/O thread, which it outlives
+  std::map<Sequence, std::uint64_t> job_calls_;  // those in flight; only on the I/O thread
   const outbox::Scheduler::Options options_;
   const std::shared_ptr<Listener<Expired>> on_expired_;
   std::atomic<std::size_t> pending_{0};

@@ -70,15 +70,28 @@ void MessageSender::pause_consumer(Instant now, const Parcel& parcel) {
 
 // --- Dispatching
 
+MessageSender::JobQueueKey::JobQueueKey(const Parcel& job)
+    : failed_by(job.history.failed_by), target(job.peer_text), channel(job.channel) {
+  std::ranges::sort(failed_by);
+}
+
 // A consumer that is dead, or that fails each job at once, always has a free slot, so credit alone
 // would give it the whole backlog. While there is a healthy consumer, the job waits for that one.
 void MessageSender::prefer_healthy(Instant now, const Parcel& job, Consumers& consumers) const {
+  const Selector<Id>& selector = subscriptions_.selector();
   prefer(consumers, [&](const ChannelDirectory::Listener& node) {
     const Session* session = find(node.id);
     const bool is_ready = node.id == self_.id || (session && session->is_ready());
     if ((job.needs_ready_peer || node.is_suspect) && !is_ready) return false;
-    if (subscriptions_.assess(now, node).liveness != Liveness::kAlive) return false;
-    return !subscriptions_.selector().is_ejected(now, job.key(), node.id);
+    const auto activity = session ? session->last_activity() : std::nullopt;
+    return selector.liveness(now, node.id, activity) == Liveness::kAlive;
+  });
+  // The signs below are too weak to send a job back to a consumer that has failed it. A busy one
+  // can look unresponsive for a moment, and a node is ejected for one broken program among several.
+  keep_least_failed(consumers, job.history.failed_by, &ChannelDirectory::Listener::id);
+  prefer(consumers, [&](const ChannelDirectory::Listener& node) {
+    return subscriptions_.assess(now, node).liveness == Liveness::kAlive &&
+           !selector.is_ejected(now, job.key(), node.id);
   });
 }
 
@@ -93,7 +106,7 @@ bool MessageSender::apply_credit(Instant now, Parcel& job, Consumers& consumers)
 }
 
 bool MessageSender::has_older_waiting_job(const Parcel& job) const {
-  const auto it = waiting_jobs_.find({job.peer_text, job.channel});
+  const auto it = waiting_jobs_.find(JobQueueKey(job));
   return it != waiting_jobs_.end() && *it->second.begin() < job.id;
 }
 
@@ -103,13 +116,13 @@ void MessageSender::wait_for_credit(Instant now, Parcel& job) {
   // all the jobs behind it from them too.
   job.rejected_by.clear();
   job.needs_ready_peer = false;
-  waiting_jobs_[{job.peer_text, job.channel}].insert(job.id);
+  waiting_jobs_[JobQueueKey(job)].insert(job.id);
   timers_.set(job.id, job.deadline);
   check_later(now);
 }
 
 void MessageSender::stop_waiting(const Parcel& job) {
-  const auto it = waiting_jobs_.find({job.peer_text, job.channel});
+  const auto it = waiting_jobs_.find(JobQueueKey(job));
   if (it == waiting_jobs_.end()) return;
   it->second.erase(job.id);
   if (it->second.empty()) waiting_jobs_.erase(it);
@@ -119,6 +132,8 @@ void MessageSender::dispatch_jobs(Instant now) {
   should_dispatch_ = false;
   std::vector<JobQueueKey> keys;
   for (const auto& [key, ids] : waiting_jobs_) keys.push_back(key);
+  // Retries go first, or a backlog of new jobs would take all of their consumers' credit.
+  std::ranges::reverse(keys);
   for (const JobQueueKey& key : keys) {
     for (std::uint64_t previous = 0; waiting_jobs_.contains(key);) {
       const std::uint64_t id = *waiting_jobs_.at(key).begin();
@@ -175,7 +190,7 @@ void MessageSender::recall_jobs(Instant now) {
     const auto& [id, job] = *it;
     if (!job.durable || !job.is_to_any() || job.state != State::kSent) continue;
     if (job.was_delivered) continue;  // its handler has started
-    const auto [capacity, is_new] = capacities.try_emplace({job.peer_text, job.channel});
+    const auto [capacity, is_new] = capacities.try_emplace(JobQueueKey(job));
     if (is_new) capacity->second = idle_capacity(now, job);
     if (capacity->second > 0 && recall(now, *table_.find(id))) --capacity->second;
   }
@@ -217,6 +232,7 @@ void MessageSender::handle_report(Instant now, Parcel& parcel) {
 bool MessageSender::check_durable_flow(Instant now, const Flow& flow, DurableFlow& state) {
   const bool is_stale = state.forget_at && *state.forget_at <= now;
   if (is_stale) state.credit.reset();
+  should_dispatch_ |= is_stale && !waiting_jobs_.empty();  // the consumer may get one job again
   const auto* parcels = table_.find_flow(flow.peer, flow.key);
   if (!parcels || parcels->durable == 0) {
     state.forget_at = state.forget_at.value_or(now + kCreditLifetime);

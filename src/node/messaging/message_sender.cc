@@ -136,7 +136,12 @@ void MessageSender::route_detached(Instant now) {
 }
 
 void MessageSender::route(Instant now, Parcel& parcel) {
-  if (parcel.durable && has_older_waiting_job(parcel)) return wait_for_credit(now, parcel);
+  if (parcel.is_found) {
+    if (parcel.peer != self_.id) opener_->ensure_session(now, parcel.peer);
+    return enqueue(now, parcel, parcel.peer);
+  }
+  if (parcel.durable && !parcel.history.may_be_held && has_older_waiting_job(parcel))
+    return wait_for_credit(now, parcel);
   // If an earlier parcel with the same target and channel still waits for its destination, this one
   // must not overtake it.
   const bool is_next =
@@ -181,6 +186,8 @@ bool MessageSender::try_route(Instant now, Parcel& parcel) {
 bool MessageSender::try_route_to_any(Instant now, Parcel& parcel) {
   const KcpStreamKey key = parcel.key();
   const auto coverage = subscriptions_.coverage(now, key);
+  // A search of only the consumers that are known so far could miss the one that has the job.
+  if (parcel.history.may_be_held && coverage == ChannelDirectory::Coverage::kUnknown) return false;
   auto candidates = subscriptions_.candidates(now, parcel.peer_text, key);
   if (candidates.empty() && coverage != ChannelDirectory::Coverage::kCurrent) return false;
   std::erase_if(candidates, [&](const auto& node) {
@@ -199,6 +206,12 @@ bool MessageSender::try_route_to_any(Instant now, Parcel& parcel) {
         parcel.rejection->set_hint("check the tag, and that a node with it listens on the channel");
     }
     back_off(now, parcel);
+    return true;
+  }
+  if (parcel.history.may_be_held) {
+    table_.set_state(parcel, State::kDetached);
+    timers_.set(parcel.id, parcel.deadline);
+    unsearched_jobs_[{parcel.peer_text, parcel.channel}].push_back(parcel.id);
     return true;
   }
   if (parcel.durable && !apply_credit(now, parcel, candidates)) return true;
@@ -244,7 +257,7 @@ void MessageSender::enqueue(Instant now, Parcel& parcel, const Id& peer) {
   table_.set_state(parcel, State::kQueued);
   // The chosen listener may be unreachable or blocked. Nothing has been sent, so handle_timer() can
   // still move the call to another one.
-  if (!parcel.is_to_any()) return;
+  if (!parcel.is_to_any() || parcel.is_found) return;
   const Nanoseconds wait = std::max((parcel.deadline - now) / 4, parcel.backoff);
   timers_.set(parcel.id, std::min(parcel.deadline, now + std::min(wait, kListenerConnectTimeout)));
 }
@@ -261,6 +274,14 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& p
     const auto sent = channels->send(parcel.key(), parcel.reply_to, {}, parcel.payload);
     if (sent) erase(parcel);
     return sent;
+  }
+  // Compatibility with 0.4: it would pass the request to a program that handles all channels.
+  if (parcel.is_job_search()) {
+    if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
+    if (session->hello.negotiated().version < wire::kJobSearchVersion) {
+      handle_search_result(parcel, ConstBytes());
+      return {};
+    }
   }
   wire::ParcelHeader header{.is_transient = parcel.is_transient(),
                             .durable = parcel.durable,
@@ -376,7 +397,10 @@ void MessageSender::handle_epoch_confirmed(Instant now, const Id& peer) {
 
 void MessageSender::pump(Instant now) {
   if (should_dispatch_) dispatch_jobs(now);
-  while (std::exchange(should_resume_, false)) resume(now);
+  do {
+    while (std::exchange(should_resume_, false)) resume(now);
+    start_searches(now);
+  } while (should_resume_ || !answered_searches_.empty());
   for (const std::uint64_t call : *settled_) emit(BatchSettled{call});
   settled_->clear();
 }

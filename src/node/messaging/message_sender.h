@@ -11,7 +11,7 @@
 // 3. The parcels to one peer on one channel (a Flow) enter their KCP stream in order.
 //
 // Implemented in message_sender.cc (routing and transmission), outcomes.cc (acknowledgments,
-// failures and timeouts), publishing.cc and jobs.cc (durable messages).
+// failures and timeouts), publishing.cc, and for durable messages jobs.cc and job_search.cc.
 #pragma once
 #include "base/timers.h"
 #include "node/messaging/message_ids.h"
@@ -119,7 +119,20 @@ class MessageSender : Component {
     std::vector<std::uint64_t> unaccepted = {};  // parcels that still owe a DurableAccepted
   };
   using Consumers = std::vector<ChannelDirectory::Listener>;
-  using JobQueueKey = std::pair<std::string, std::string>;  // the target and the channel
+  // Jobs with the same key can go to the same consumers.
+  struct JobQueueKey {
+    explicit JobQueueKey(const Parcel& job);
+    std::vector<Id> failed_by;  // sorted
+    std::string target, channel;
+    friend auto operator<=>(const JobQueueKey&, const JobQueueKey&) = default;
+  };
+  // One round of requests to all consumers.
+  struct JobSearch {
+    std::vector<std::uint64_t> jobs;
+    std::size_t open_requests = 0;
+    bool has_answer = false;
+    std::vector<Id> silent = {};
+  };
 
   void start(Instant now, Outgoing outgoing, std::shared_ptr<void> settlement);
   void route_detached(Instant now);
@@ -167,6 +180,11 @@ class MessageSender : Component {
   void handle_report(Instant now, Parcel& parcel);
   bool check_durable_flow(Instant now, const Flow& flow, DurableFlow& state);
 
+  void start_searches(Instant now);
+  void start_search(Instant now, std::vector<std::uint64_t> jobs);
+  void handle_search_result(Parcel& request, const Result<ConstBytes, Error>& reply);
+  void finish_search(Instant now, const JobSearch& search);
+
   bool try_publish(Instant now, Parcel& parcel);
   bool check_subscriber(Instant now, const Flow& flow, SubscriberProgress& progress);
   std::uint64_t cut_off(const std::vector<Parcel*>& backlog);
@@ -188,6 +206,10 @@ class MessageSender : Component {
   std::map<Flow, SubscriberProgress> subscribers_;
   std::map<Flow, DurableFlow> durable_flows_;
   std::map<JobQueueKey, ParcelTable::Ids> waiting_jobs_;  // for credit; none is empty
+  // The jobs for the next search, by target and channel.
+  std::map<std::pair<std::string, std::string>, std::vector<std::uint64_t>> unsearched_jobs_;
+  std::map<std::uint64_t, JobSearch> searches_;
+  std::vector<JobSearch> answered_searches_;
   std::optional<Instant> recall_at_;
   bool should_dispatch_ = false;
   std::optional<Instant> check_at_;

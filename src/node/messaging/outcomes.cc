@@ -139,6 +139,7 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
   const std::string name = destination_name(*parcel);
   switch (reply.code) {
     case Code::kOk:
+      if (parcel->is_job_search()) return handle_search_result(*parcel, reply.data);
       emit(RequestCompleted{parcel->call, from, parcel->peer_text, to_vector(reply.data),
                             std::string(reply.headers)});
       count_answer(now, *parcel);
@@ -166,6 +167,11 @@ void MessageSender::handle_reply(Instant now, const Id& from, std::uint64_t id, 
 void MessageSender::handle_rejection(Instant now, Parcel& parcel, const Error& reason) {
   if (!parcel.is_call()) return fail(parcel, reason, Fate::kNotHandled);
   if (parcel.durable) pause_consumer(now, parcel);
+  // A retry must not wait forever for a consumer whose handlers hang, and which thus never fails
+  // it.
+  std::vector<Id>& failed_by = parcel.history.failed_by;
+  if (reason.code == Errc::kRefused && !failed_by.empty() && failed_by.size() < 2 * kJobFailuresMax)
+    failed_by.push_back(parcel.peer);
   parcel.rejection = reason;
   parcel.was_delivered = false;
   // An overloaded listener has kept the call for more than half of its time. The next one would
@@ -196,6 +202,7 @@ void MessageSender::back_off(Instant now, Parcel& parcel) {
 // Deferred, since routing may open a session while one is being closed.
 void MessageSender::reroute(Parcel& parcel) {
   table_.set_state(parcel, State::kDetached);
+  parcel.history.may_be_held |= std::exchange(parcel.is_found, false);
   to_reroute_.insert(parcel.id);
   should_resume_ = true;
 }
@@ -414,6 +421,7 @@ void MessageSender::fail(Parcel& parcel, const Error& reason) {
 }
 
 void MessageSender::fail(Parcel& parcel, const Error& reason, Fate fate) {
+  if (parcel.is_job_search()) return handle_search_result(parcel, Fail(reason));
   if (parcel.kind == Kind::kAcked) {
     emit(AckCompleted{parcel.call, parcel.peer, parcel.peer_text, reason, parcel.was_delivered,
                       parcel.is_rejected});

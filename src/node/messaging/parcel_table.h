@@ -5,6 +5,7 @@
 // IDs increase, so they also give the order within each queue. Only the head of a queue is retried,
 // so a long backlog costs no time.
 #pragma once
+#include "base/job_history.h"
 #include "base/peer_spec.h"
 #include "node/messaging/message_receiver.h"
 
@@ -24,16 +25,18 @@ struct Outgoing {
   WhenUnserved unserved = WhenUnserved::kFail;
   wire::Durable durable = {};
   bool reports_acceptance = false;  // of a durable message, with DurableAccepted
-  std::uint64_t reply_to = 0;
+  std::uint64_t reply_to = 0;       // or the search that a request belongs to
   // Of the latest attempt. If the caller sets it, the parcel skips name resolution and needs an
   // existing session.
   Id peer = {};
   std::string headers = {};    // of a call, as a header block
   bool is_to_service = false;  // `peer_text` named a service when the call was last routed
+  JobHistory history = {};
 
   static Outgoing reply(const IncomingParcel& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
   bool is_to_any() const { return is_call() && (is_to_service || is_any_target(peer_text)); }
+  bool is_job_search() const { return kind == Kind::kRequest && reply_to != 0; }
   bool is_to_subscribers() const { return kind == Kind::kPublished && peer_text.empty(); }
   // See wire::ParcelHeader.
   bool is_transient() const {
@@ -70,7 +73,9 @@ struct OutgoingParcel : Outgoing {
   Instant routed_at = {};                   // or last recalled
   std::optional<Instant> reported_at = {};  // by its consumer
   std::uint32_t recalls = 0;
-  bool is_recalled = false;  // from its current consumer
+  bool is_recalled = false;            // from its current consumer
+  bool is_found = false;               // `peer` has the job from an earlier attempt
+  std::uint32_t partial_searches = 0;  // that only some consumers have answered
 };
 
 class ParcelTable {

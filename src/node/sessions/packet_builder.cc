@@ -449,7 +449,6 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.version_min = requirement_of(records_.level()).wire_version;
-  hello.features = wire::kCostTrials;
   if (!config_.has_ip_stack) hello.features |= wire::kNoIpStack;
   if (config_.metered) hello.features |= wire::kMetered;
   hello.chain = self_.chain;

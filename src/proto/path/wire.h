@@ -154,7 +154,7 @@ struct TrialPlan {
     kMeasure,  // what does the alternative carry?
     kCompare,  // does it carry more than the path in use can?
     kTcp,      // likewise, for a TCP connection; since wire version 5
-    kCost,     // does a fresh port have less delay or loss? Needs the feature kCostTrials
+    kCost,     // does a fresh port have less delay or loss? Since wire version 6
   };
   std::uint32_t rate = kRateMin;  // of the path in use, in bytes per second
   Goal goal = Goal::kReach;

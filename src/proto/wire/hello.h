@@ -18,15 +18,15 @@
 
 namespace ginnel::wire {
 
-// Release 0.4 has version 5. Version 6 differs only in that the node can read network level 3.
+// Release 0.4 has version 5. Version 6 adds network level 3, trials of cost and the job search.
 inline constexpr std::uint8_t kWireVersion = 6;
+inline constexpr std::uint8_t kCostTrialsVersion = 6, kJobSearchVersion = 6;
 inline constexpr std::uint8_t kWireVersionMin = 5;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Bits of Hello::features that describe the sender, and are therefore not negotiated.
 inline constexpr std::uint64_t kNoIpStack = 1;
 inline constexpr std::uint64_t kMetered = 2;
-inline constexpr std::uint64_t kCostTrials = 4;  // absent in release 0.4
 
 bool is_printable(std::string_view text);  // ASCII only
 

@@ -35,8 +35,8 @@ struct Durable {
 
   std::string id = {};
   std::uint32_t deliveries = 0;  // to a handler, in earlier attempts
-  std::uint64_t label = 0;       // by which the next message refers to this attempt, or 0
-  std::uint64_t after = 0;       // the label of an attempt that must not have failed, or 0
+  std::uint64_t label = 0;       // tells the sender's stored messages apart, or 0
+  std::uint64_t after = 0;       // the label of a message that must not have failed, or 0
   bool is_tracked = false;       // the receiver reports when the handler starts
   explicit operator bool() const { return !id.empty(); }
 };

@@ -65,6 +65,9 @@ class RetryState {
   bool should_track(Sequence sequence, std::size_t index) const {
     return in_flight_.size() + index < kTrackedMax || sequence <= newest_retried_;
   }
+  // Call it for each first attempt of a message from an earlier run. Returns false once the message
+  // is too far back in the queue for that run to have sent it.
+  bool count_recovered() { return ++recovered_ <= 2 * kBurstMessagesMax; }
   // The latest attempt should report its acceptance.
   bool awaits_acceptance_of_newest() const { return awaited_ == newest_sent_; }
   // Returns the label of the attempt that the next one must follow, or 0.
@@ -90,6 +93,7 @@ class RetryState {
   std::set<std::pair<Instant, Sequence>> retries_;  // empty if ordered
   bool is_retrying_ = false;                        // the selected range is the first of them
   Sequence newest_retried_ = 0;
+  std::size_t recovered_ = 0;
   Instant ready_at_;
   Nanoseconds backoff_ = kBackoffMin;
   std::optional<Error> last_error_;

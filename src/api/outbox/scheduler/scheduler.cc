@@ -11,6 +11,9 @@ constexpr Age kClockStepMax = 10s;
 // Caps a wait so that adding it to the clock cannot overflow.
 constexpr Age kExpiryWaitMax = 24h * 365 * 100;
 
+// Also the largest gap between the sequence numbers of two runs.
+constexpr Sequence kRandomSequenceMin = Sequence{1} << 32;
+
 Age to_milliseconds(Wall wall) { return std::chrono::floor<Age>(Nanoseconds(wall.ns)); }
 
 // The monotonic clock does not run between two runs of the program, so the wall clock measures that
@@ -20,6 +23,12 @@ Age age_after_downtime(const std::optional<ClockReading>& saved, Wall wall) {
 }
 
 }  // namespace
+
+Sequence first_sequence(const Recovered& recovered, Rng& rng) {
+  if (recovered.newest < kRandomSequenceMin)
+    return kRandomSequenceMin + static_cast<Sequence>(rng.below(UINT64_MAX / 4));
+  return recovered.newest + 1 + rng.u32();
+}
 
 Scheduler::Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng)
     : storage_(storage),
@@ -117,6 +126,9 @@ void Scheduler::remove_in_parts() {
 
 void Scheduler::settle(Instant now, Sequence sequence, std::size_t cost) {
   settled_.emplace(sequence, cost);
+  histories_.erase(sequence);
+  if (const auto attempt = in_flight_.find(sequence); attempt != in_flight_.end())
+    attempt->second.is_settled = true;
   if (!write_at_) write_at_ = now + kRemovalDelay;
 }
 
@@ -197,10 +209,14 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
     in_flight_bytes_ += entry.cost();
     sent.emplace(entry.sequence, entry.cost());
     const bool is_tracked = retry.should_track(entry.sequence, burst.size());
-    Attempt attempt{std::move(entry), timeout, is_tracked};
+    const Sequence sequence = entry.sequence;
+    Attempt attempt{std::move(entry), timeout, is_tracked, label_of(sequence)};
     if (retry.is_ordered()) {
-      attempt.label = ++last_label_;
       attempt.after = retry.exchange_label(attempt.label);
+    } else if (const auto history = histories_.find(sequence); history != histories_.end()) {
+      attempt.history = history->second;
+    } else if (sequence <= storage_.recovered().newest) {
+      attempt.history.may_be_held = retry.count_recovered();
     }
     burst.push_back(std::move(attempt));
     return burst.size() < range.messages && in_flight_bytes_ < bytes_max;
@@ -218,6 +234,22 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
   return burst;
 }
 
+// State from 0.4: each of its outboxes counts from 1, so those numbers identify a message only
+// within this run.
+std::uint64_t Scheduler::label_of(Sequence sequence) const {
+  return static_cast<std::uint64_t>(sequence) + (sequence < kRandomSequenceMin ? label_offset_ : 0);
+}
+
+void Scheduler::add_to_history(Sequence sequence, const AttemptResult& result) {
+  JobHistory& history = histories_[sequence];
+  // Only this code shows that the consumer has ended the attempt.
+  history.may_be_held = result.error->code != Errc::kReplyFailed;
+  if (!result.was_delivered) return;
+  if (history.failed_by.size() == kJobFailuresMax)
+    history.failed_by.erase(history.failed_by.begin());
+  history.failed_by.push_back(result.peer);
+}
+
 void Scheduler::handle_accepted(Sequence sequence) {
   const auto attempt = in_flight_.find(sequence);
   if (attempt == in_flight_.end()) return;
@@ -230,10 +262,11 @@ void Scheduler::handle_accepted(Sequence sequence) {
 void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResult& result) {
   const auto attempt = in_flight_.extract(sequence);
   GINNEL_ASSERT(!attempt.empty());
-  const auto [destination, cost, earlier_deliveries] = attempt.mapped();
+  const auto [destination, cost, earlier_deliveries, was_settled] = attempt.mapped();
   const std::uint32_t deliveries = earlier_deliveries + 1;
   RetryState& retry = destination->second;
   in_flight_bytes_ -= cost;
+  if (result.error && !retry.is_ordered() && !was_settled) add_to_history(sequence, result);
   if (!result.error) {
     settle(now, sequence, cost);
     retry.handle_finished(sequence);
@@ -243,6 +276,7 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
     // A reason makes the message a dead letter.
     failed_[sequence] = {deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};
+    histories_.erase(sequence);
     retry.handle_finished(sequence);
   } else {
     failed_[sequence] = {deliveries};

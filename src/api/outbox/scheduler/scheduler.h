@@ -12,6 +12,7 @@
 // Sans-I/O apart from calls to that interface. Not thread-safe.
 #pragma once
 #include "api/outbox/scheduler/retry_state.h"
+#include "base/job_history.h"
 #include "base/timers.h"
 
 namespace ginnel::outbox {
@@ -33,6 +34,13 @@ inline constexpr Nanoseconds kRemovalDelay = 10ms;
 // The delay before a failed removal or expiry report is repeated.
 inline constexpr Nanoseconds kRepeatDelay = 5s;
 
+// Returns the sequence number for the first message after opening a storage.
+//
+// Consumers recognize a repeated message by its id and its number. An application can use an id
+// again, in this outbox or another, and that message must not be mistaken for the earlier one.
+// Like TCP's, the numbers therefore start at a random point, and skip ahead at each opening.
+Sequence first_sequence(const Recovered& recovered, Rng& rng);
+
 struct Submission {
   Entry entry;  // the scheduler sets `expires`, and `id` if it is empty
   std::optional<Nanoseconds> ttl = {};
@@ -45,11 +53,13 @@ struct Attempt {
   std::uint64_t label = 0;
   std::uint64_t after = 0;
   bool reports_acceptance = false;  // see Scheduler::handle_accepted()
+  JobHistory history = {};          // only for `@any`
 };
 struct AttemptResult {
   std::optional<Error> error = {};
   bool was_delivered = false;  // a handler had the message, despite the error
   bool is_rejected = false;    // by the handler, permanently
+  Id peer = {};                // the consumer, if one was chosen
 };
 struct Expiry {
   Entry entry;
@@ -68,7 +78,7 @@ class Scheduler {
   Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng);
 
   // Stores the submissions and removes settled messages in one transaction. Returns each one's id.
-  // Sequence numbers must increase, starting above Recovered::newest.
+  // Sequence numbers must increase, starting at first_sequence().
   std::vector<SendResult> commit(Instant now, Wall wall, std::vector<Submission> submissions);
   void handle_timeout(Instant now, Wall wall);
   // A consumer has credit for an attempt that asked to report it. Its result follows.
@@ -94,6 +104,7 @@ class Scheduler {
     Destinations::iterator destination;
     std::size_t cost = 0;
     std::uint32_t deliveries = 0;
+    bool is_settled = false;  // its expiry was reported before this attempt ended
   };
 
   Age age(Instant now) const;
@@ -106,6 +117,8 @@ class Scheduler {
   Destinations::iterator find_or_add(const Destination& to);
   void schedule(Destinations::iterator destination);
   std::vector<Attempt> start_burst(Instant now, Destinations::iterator destination);
+  std::uint64_t label_of(Sequence sequence) const;
+  void add_to_history(Sequence sequence, const AttemptResult& result);
   Error expiry_error(const Destination& to) const;
   bool is_paused() const {
     return settled_.size() + failed_.size() >= kSettledMax || storage_.failure();
@@ -123,7 +136,8 @@ class Scheduler {
   DeadlineQueue<Destination> over_budget_;  // by the start of their wait; not in ready_
   std::map<Sequence, InFlight> in_flight_;
   std::size_t in_flight_bytes_ = 0;
-  std::uint64_t last_label_ = rng_.below(UINT64_MAX / 2);  // other outboxes may share the node
+  const std::uint64_t label_offset_ = rng_.below(UINT64_MAX / 2);  // see label_of()
+  std::map<Sequence, JobHistory> histories_;  // of the jobs that are being retried
 
   Costs reporting_;
   ExpiryKey reported_{};  // entries up to this one have been passed to the handler

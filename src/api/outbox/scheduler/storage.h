@@ -11,7 +11,7 @@
 
 namespace ginnel::outbox {
 
-// Orders the messages of one outbox. Positive, and never reused while the outbox is open.
+// Orders the messages of one outbox. Positive, and never reused; see first_sequence().
 using Sequence = std::int64_t;
 // The time since the outbox was created. It follows the monotonic clock while the outbox is open.
 using Age = std::chrono::milliseconds;

@@ -33,7 +33,6 @@ void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_p
   peer_epoch_ = remote.epoch;
   peer_has_ip_stack_ = (remote.features & wire::kNoIpStack) == 0;
   is_peer_metered_ = (remote.features & wire::kMetered) != 0;
-  peer_has_cost_trials_ = (remote.features & wire::kCostTrials) != 0;
   max_peer_epoch_ = std::max(max_peer_epoch_, remote.epoch);
   we_accepted_peer_ = true;
   deadline_.reset();

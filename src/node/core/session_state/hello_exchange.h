@@ -77,7 +77,6 @@ class HelloExchange {
   // False for a program's embedded node.
   bool peer_has_ip_stack() const { return peer_has_ip_stack_; }
   bool is_peer_metered() const { return is_peer_metered_; }
-  bool peer_has_cost_trials() const { return peer_has_cost_trials_; }
   bool we_accepted_peer() const { return we_accepted_peer_; }
   bool is_complete() const { return peer_accepted_us_ && we_accepted_peer_; }
   /// Whether a HELLO from the peer has ever been accepted. Not reset by start().
@@ -100,7 +99,6 @@ class HelloExchange {
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;
   bool is_peer_metered_ = false;
-  bool peer_has_cost_trials_ = false;
   bool challenging_ = false;
   bool send_once_ = false;
   bool peer_accepted_us_ = false;
