@@ -6,7 +6,7 @@ import time
 import pytest
 
 from support.invariant import scenarios
-from support.invariant.schedule import Schedule
+from support.invariant.schedule import ProducerFaults, Schedule
 from support.invariant.sim_cluster import SimCluster
 
 
@@ -29,6 +29,13 @@ def test_many_random_schedules(artifact, seed, soak_seconds):
     end = time.monotonic() + soak_seconds
     for next_seed in itertools.takewhile(lambda _: time.monotonic() < end, itertools.count(seed)):
         run_schedule(artifact, next_seed)
+
+
+@pytest.mark.parametrize("offset", range(6))
+def test_producer_faults_repeat_no_job(artifact, exit_stack, seed, offset):
+    cluster = SimCluster(artifact, exit_stack, "pabc", seed + offset, retain=30 if offset % 2 else 5)
+    jobs = ProducerFaults(cluster, seed + offset, fault_interval=None).run(180)
+    assert jobs and all(len(job.all("received")) == 1 for job in jobs)
 
 
 def test_seed_determines_the_history(artifact, seed):

@@ -8,6 +8,7 @@ CONFIRMED = ("send_acked", "send_master", "request", "request_waiting")
 # These results promise that no handler has seen the payload.
 REJECTIONS = ("E_WOULD_BLOCK", "E_NOT_SERVED", "E_REFUSED", "E_NO_SUBSCRIBER")
 DISCONNECTIONS = ("outage", "loss", "daemon", "down", "revoked")
+CONSUMER_FAULTS = ("unsubscribed from data", "denied", "clock")
 LEAVE_SECONDS = 3  # see Node::close()
 EXAMPLES_MAX = 2
 # What a peer may send. On a slow link, the transport adds up to two thirds in headers, probes and lost packets.
@@ -87,6 +88,16 @@ def check_arrivals(history, command):
             yield "wrong destination, channel or sender", command
         if any(report.details[1] == "not_sent" for report in reports_for(history, command, node)):
             yield f"{command.verb} was reported as not sent, but delivered", command
+
+
+def check_repetitions(history, command, limits):
+    """Neither a restart nor an outage of its producer makes a durable message run again."""
+    arrivals = command.all("received")
+    for first, second in zip(arrivals, arrivals[1:]):
+        # A fault can have effects for some time, such as a consumer that is not listed yet.
+        period = first.time - limits.discovery, second.time
+        if not history.has_fault(first.program.node, *period, (*DISCONNECTIONS, *CONSUMER_FAULTS)):
+            yield "a durable message ran again, although its consumer had no fault", command
 
 
 def check_result(command, limits):
@@ -204,7 +215,7 @@ def check_bytes(history, sent_bytes, seconds):
     limits = collections.defaultdict(lambda: STARTUP_BYTES + BACKGROUND_BYTES_PER_SECOND * seconds)
     for command in history.commands:
         cost = BYTES_PER_SENT_BYTE * command.size + BYTES_PER_MESSAGE
-        if command.verb in (*QUEUED, *CONFIRMED, "stream") and command.result != "E_WOULD_BLOCK":
+        if command.verb in (*QUEUED, *CONFIRMED, "stream", "send_durable") and command.result != "E_WOULD_BLOCK":
             limits[command.program.node] += cost * (len(sent_bytes) - 1 if command.verb == "publish" else 1)
         for arrival in command.all("received") + command.all("read"):
             limits[arrival.program.node] += BYTES_PER_RECEIVED_BYTE * command.size + BYTES_PER_MESSAGE
@@ -220,6 +231,8 @@ def violations(history, limits):
     for command in history.commands:
         yield from check_arrivals(history, command)
         yield from check_result(command, limits)
+        if command.verb == "send_durable":
+            yield from check_repetitions(history, command, limits)
         if command.verb == "stream":
             yield from check_stream(command)
     for program in history.programs.values():

@@ -40,8 +40,8 @@ class Cluster(abc.ABC):
         self._submit(program, command.line)
         return command
 
-    def subscribe(self, node, channel, delay=0, style="inline"):
-        return self.command(node, SUBSCRIBE_VERBS[channel], style, channel=channel, seconds=delay)
+    def subscribe(self, node, channel, delay=0, style="inline", concurrency=1):
+        return self.command(node, SUBSCRIBE_VERBS[channel], style, channel=channel, size=concurrency, seconds=delay)
 
     def close(self, node, linger=10):
         self.programs[node].close = self.command(node, "close", seconds=linger)
@@ -70,7 +70,7 @@ class Cluster(abc.ABC):
         self.wait_until(lambda: all(command.result for command in commands))
         return {command.result for command in commands}
 
-    def check(self, other_violations=()):
+    def check(self, other_violations=(), counts_bytes=True):
         """Lets every wait end, closes all programs and checks the history."""
         # Only silence ends the streams of a node that never returns, which takes too long in real time.
         lost = {node for node, program in self.programs.items() if not program.is_running}
@@ -88,7 +88,8 @@ class Cluster(abc.ABC):
         found += [("a program does not exit", node) for node in self.programs if not self.has_exited(node)]
         self.sleep(0)
         found += checker.violations(self.history, self.limits)
-        found += checker.check_bytes(self.history, self.sent_bytes, self.now())
+        if counts_bytes:
+            found += checker.check_bytes(self.history, self.sent_bytes, self.now())
         if found:
             pytest.fail(checker.describe(self.history, dict.fromkeys(found)), pytrace=False)
 

@@ -2,7 +2,8 @@
 
 A command is the line `VERB ID TARGET CHANNEL SIZE MILLISECONDS`. Its ID is unique in the run, and is the
 sequence number in its payload. Verbs are named after the library's functions. For a subscription, TARGET is
-`inline` or `deferred`, and the time is how long the handler takes. For `cancel`, TARGET is another ID.
+`inline` or `deferred`, and the time is how long the handler takes. SIZE is its concurrency, which only the C++
+worker applies. For `cancel`, TARGET is another ID.
 
 An event is the line `SECONDS PROGRAM KIND ID DETAILS...`, where a RESULT is OK, CANCELED or an error name:
 

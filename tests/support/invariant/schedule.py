@@ -213,3 +213,40 @@ class Schedule:
 
         self.cluster.wait_until(retry, interval=1)
         return [(f"{verb} does not work after the faults", commands[-1]) for (_, verb, _), commands in attempts.items()]
+
+
+class ProducerFaults(Schedule):
+    """The first peer sends long jobs, and keeps restarting or losing its link. The other peers only work."""
+
+    def run(self, seconds):
+        cluster, (hub, producer, *workers) = self.cluster, self.cluster.nodes
+        for node in (hub, *workers, producer):
+            cluster.start(node)
+        for node in workers:
+            cluster.subscribe(node, "data", self.random.choice((0.01, 3, 10, 50)), "deferred", self.random.choice((1, 4)))
+        cluster.sleep(10)
+        end = cluster.now() + seconds
+        while cluster.now() < end:
+            for _ in range(self.random.randrange(4)):
+                cluster.command(producer, "send_durable", self.random.choice(("@any", "@any", self.random.choice(workers))))
+            cluster.sleep(self.random.choice((0.01, 0.05, 1, 6)))
+            for _ in self.random.choice((self.restart, self.restart, self.drop_packets))(producer):
+                cluster.sleep(TICK_SECONDS)
+        jobs = [command for command in cluster.history.commands if command.verb == "send_durable" and command.result]
+        # The slowest worker may have got all of them.
+        for _ in jobs:
+            cluster.wait_until(lambda: all(job.first("handled") for job in jobs), interval=1)
+        cluster.sleep(30)  # for any repetition to arrive
+        cluster.check(counts_bytes=False)  # that limit allows for a few starts, not for dozens
+        return jobs
+
+    def load(self, node, channel):
+        yield from ()
+
+    def start(self, node):
+        self.cluster.start(node)
+        while not self.cluster.programs[node].is_started:
+            yield
+
+    def add_traffic(self, node):
+        pass

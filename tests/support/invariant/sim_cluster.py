@@ -16,6 +16,7 @@ class SimCluster(Cluster, FaultInjection):
             [artifact("invariant_sim"), str(seed), str(retain), str(watch_limit)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         self._now = 0
+        self.outboxes = dict.fromkeys(self.nodes, "-")
         for node in self.nodes:
             self._control("add", node)
         for node in self.nodes:

@@ -57,12 +57,13 @@ class Simulation {
     sim::LinkConfig link{.delay = 5ms, .jitter = 1ms, .burst = {}};
     std::uint64_t sent_bytes = 0;                             // of UDP payload
     std::vector<std::shared_ptr<SimProcess>> processes = {};  // only the last can be alive
+    std::shared_ptr<outbox::MemoryStorage> disk = std::make_shared<outbox::MemoryStorage>();
   };
 
   void control(Member& member, const std::string& command, std::istream& words) {
     if (command == "start") {
-      member.processes.push_back(
-          std::make_shared<SimProcess>(world_, member.machine, next<std::string>(words)));
+      member.processes.push_back(std::make_shared<SimProcess>(
+          world_, member.machine, next<std::string>(words), *member.disk));
       member.processes.back()->launch();
     } else if (command == "command") {
       member.processes.back()->push_command({std::istreambuf_iterator<char>(words), {}});

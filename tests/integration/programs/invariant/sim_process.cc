@@ -54,8 +54,9 @@ class SimDriver final : public api::Driver {
 
 }  // namespace
 
-SimProcess::SimProcess(sim::World& world, sim::MachineId machine, std::string name)
-    : world_(world), machine_(machine), name_(std::move(name)), stack_(kStackBytes) {}
+SimProcess::SimProcess(sim::World& world, sim::MachineId machine, std::string name,
+                       outbox::MemoryStorage& disk)
+    : world_(world), machine_(machine), name_(std::move(name)), disk_(disk), stack_(kStackBytes) {}
 
 void SimProcess::launch() {
   world_.start(machine_);
@@ -111,6 +112,34 @@ bool SimProcess::call(const Task& task) {
 void SimProcess::set_alarm(Instant time) {
   run_after(time - now(), [this, number = ++last_alarm_] {
     if (number == last_alarm_) post([this] { run_retries(); });
+  });
+}
+
+Environment::DurableSend SimProcess::open_outbox(Node& node, const std::string&,
+                                                 std::function<void(Data)> on_expired) {
+  disk_.reopen();
+  const auto opened = std::make_shared<outbox::InlineOutbox>(
+      node, disk_,
+      outbox::InlineOutbox::Options{
+          .on_expired = [on_expired](const outbox::Entry& entry) { on_expired(entry.data); },
+          .on_pumped = [this] { schedule_outbox(); }},
+      world_.fork(name_));
+  outbox_ = opened;
+  opened->pump();
+  return
+      [opened](const auto& peer, const auto& channel, Data data, const auto& options, auto done) {
+        done(opened->send({{.to = {peer, channel}, .data = to_vector(data)}, options.ttl}));
+      };
+}
+
+void SimProcess::schedule_outbox() {
+  const auto at = outbox_.lock()->next_timeout();
+  if (!at || (outbox_alarm_ && *outbox_alarm_ <= *at)) return;
+  outbox_alarm_ = at;
+  run_after(std::max(*at - now(), 0ns), [this, at] {
+    if (outbox_alarm_ != at) return;
+    outbox_alarm_.reset();
+    if (const auto opened = outbox_.lock()) opened->pump();
   });
 }
 

@@ -9,6 +9,7 @@
 #include <deque>
 
 #include "api/inline_executor.h"
+#include "api/outbox/testing/inline_outbox.h"
 #include "sim/world/world.h"
 #include "worker.h"
 
@@ -18,7 +19,8 @@ namespace ginnel::invariant {
 class SimProcess final : public api::InlineExecutor, public Environment {
  public:
   // The machine must have enrolled.
-  SimProcess(sim::World& world, sim::MachineId machine, std::string name);
+  SimProcess(sim::World& world, sim::MachineId machine, std::string name,
+             outbox::MemoryStorage& disk);
 
   void launch();
   void push_command(std::string line);
@@ -30,6 +32,8 @@ class SimProcess final : public api::InlineExecutor, public Environment {
   bool call(const Task& task) override;
   void notify() override { wake_at(now()); }
 
+  DurableSend open_outbox(Node& node, const std::string& path,
+                          std::function<void(Data)> on_expired) override;
   void sleep(Nanoseconds duration) override;
   void run_after(Nanoseconds delay, Task task) override;
   void record(const std::string& event) override;
@@ -40,10 +44,14 @@ class SimProcess final : public api::InlineExecutor, public Environment {
   bool step(Nanoseconds max_wait) override;
   void wake_at(Instant time);
   void run_worker();
+  void schedule_outbox();
 
   sim::World& world_;
   const sim::MachineId machine_;
   const std::string name_;
+  outbox::MemoryStorage& disk_;
+  std::weak_ptr<outbox::InlineOutbox> outbox_;
+  std::optional<Instant> outbox_alarm_;
   std::deque<std::string> commands_;
   ByteVector stack_;
   ucontext_t fiber_{};

@@ -105,10 +105,9 @@ void Worker::send(const Command& command) {
   } else if (command.verb == "send_durable") {
     OutboxSendOptions options;
     if (command.time.count() > 0) options.ttl = command.time;
-    outbox_->send(command.target, command.channel, data, options)
-        .then([done](const Result<std::string, Error>& id) {
-          done(id ? "OK " + *id : result_name(id));
-        });
+    send_durable_(
+        command.target, command.channel, data, options,
+        [done](const Result<std::string, Error>& id) { done(id ? "OK " + *id : result_name(id)); });
   } else if (command.verb == "stream") {
     node_.open_stream(command.target, command.channel, command.time)
         .then(std::bind_front(&Worker::handle_opened, this, command));
@@ -121,7 +120,8 @@ void Worker::subscribe(const Command& command) {
   const auto bind = [&](auto handler) { return std::bind_front(handler, this, command); };
   Subscription& subscription = subscriptions_[command.channel];
   if (command.verb == "on_message") {
-    subscription = node_.on_message(command.channel, bind(&Worker::handle_message));
+    subscription = node_.on_message(command.channel, bind(&Worker::handle_message),
+                                    {.concurrency = static_cast<std::uint32_t>(command.size)});
   } else if (command.verb == "on_request") {
     subscription = node_.on_request(command.channel, bind(&Worker::handle_request));
   } else {
@@ -131,10 +131,8 @@ void Worker::subscribe(const Command& command) {
 }
 
 void Worker::open_outbox(const Command& command) {
-  const auto on_expired = [this](const Expired& expired) {
-    record("expired", id_of(expired.data));
-  };
-  outbox_ = node_.open_outbox({.path = command.target, .on_expired = on_expired}).value();
+  send_durable_ = environment_.open_outbox(
+      node_, command.target, [this](Environment::Data data) { record("expired", id_of(data)); });
   record("done", command.id, "OK");
 }
 

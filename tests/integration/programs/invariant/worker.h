@@ -10,6 +10,15 @@ namespace ginnel::invariant {
 // A real or simulated process. Handlers call it too, so a real one must be thread-safe.
 class Environment {
  public:
+  using Data = std::span<const std::byte>;
+  using DurableSend =
+      std::function<void(const std::string& peer, const std::string& channel, Data data,
+                         const OutboxSendOptions& options,
+                         std::function<void(const Result<std::string, Error>&)> done)>;
+
+  // The outbox stays open until the result is destroyed.
+  virtual DurableSend open_outbox(Node& node, const std::string& path,
+                                  std::function<void(Data)> on_expired) = 0;
   virtual void sleep(std::chrono::nanoseconds duration) = 0;
   // Runs `task` outside the node's handlers, as a thread of the application would.
   virtual void run_after(std::chrono::nanoseconds delay, std::function<void()> task) = 0;
@@ -67,7 +76,7 @@ class Worker {
   Node& node_;
   Environment& environment_;
   Subscription undelivered_;
-  std::optional<Outbox> outbox_;
+  Environment::DurableSend send_durable_;
   std::map<std::string, Subscription> subscriptions_;         // by channel
   std::map<std::size_t, std::shared_ptr<Transfer>> writers_;  // used by handlers only
   bool is_closed_ = false;

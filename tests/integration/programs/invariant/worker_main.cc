@@ -16,6 +16,14 @@ class RealProcess final : public ginnel::invariant::Environment {
  public:
   explicit RealProcess(const char* name) : name_(name) {}
 
+  DurableSend open_outbox(ginnel::Node& node, const std::string& path,
+                          std::function<void(Data)> on_expired) override {
+    const auto report = [on_expired](const ginnel::Expired& expired) { on_expired(expired.data); };
+    const auto outbox = std::make_shared<ginnel::Outbox>(
+        node.open_outbox({.path = path, .on_expired = report}).value());
+    return [outbox](const auto& peer, const auto& channel, Data data, const auto& options,
+                    auto done) { outbox->send(peer, channel, data, options).then(done); };
+  }
   void sleep(std::chrono::nanoseconds duration) override { std::this_thread::sleep_for(duration); }
   void run_after(std::chrono::nanoseconds delay, std::function<void()> task) override {
     std::erase_if(threads_, [](const std::future<void>& thread) {
