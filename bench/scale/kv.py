@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the key-value store's commits against etcd's, and its watch latency.
+"""Measures the key-value store's commits on both backends against etcd's own, and its watch latency.
 
 Run it in a new network namespace: unshare -n bench/scale/kv.py
 """
@@ -23,11 +23,14 @@ VALUE_BYTES = 100  # as in kv_worker.cc
 UPDATES = 20
 
 
-def start_network(options, nodes, processes, stack):
+def start_network(options, nodes, processes, stack, backend="SQLite"):
     """Returns the workers. Only the hub uses the disk."""
     disk, memory = (stack.enter_context(tempfile.TemporaryDirectory(prefix="kv-", dir=parent))
                     for parent in (options.dir, "/dev/shm"))
-    hub, = start_hubs(f"{options.build}/ginnel", disk, stack, count=1)
+    settings = {"hub.etcd": '["http://127.0.0.1:2379"]'} if backend == "etcd" else {}
+    hub, = start_hubs(f"{options.build}/ginnel", disk, stack, count=1, settings=settings)
+    if backend == "etcd":
+        hub.run("kv", "move", "etcd")
     token = hub.run("invite", "--uses", str(nodes)).strip()
     bounds = [nodes * index // processes for index in range(processes + 1)]
     workers = [start_worker([options.build / "kv_worker", memory, str(first), str(end - first)], token, stack)
@@ -69,14 +72,16 @@ class Etcd:
         return int(self.status()["header"]["revision"]) - before or sys.exit("etcd committed nothing")
 
 
-def measure_writes(options):
+def measure_writes(options, backend):
     with contextlib.ExitStack() as stack:
-        workers, etcd = start_network(options, options.clients, 1, stack), Etcd(options.dir, stack)
+        etcd = Etcd(options.dir, stack)
+        workers = start_network(options, options.clients, 1, stack, backend)
         rounds = [(int(execute(workers, f"write {options.seconds}")[0]), etcd.write(options.clients, options.seconds))
                   for _ in range(options.rounds)]
     ours, theirs = ([count / options.seconds for count in counts] for counts in zip(*rounds))
-    return [f"Commits/s, {options.clients} clients, {options.rounds} rounds of {options.seconds} s", spread(ours),
-            spread(theirs), f"{ratio(ours, theirs):.2f}", ""]
+    target = f"0.2: {verdict(ratio(ours, theirs) >= 0.2)}" if backend == "etcd" else ""
+    return [f"Commits/s on {backend}, {options.clients} clients, {options.rounds} rounds of {options.seconds} s",
+            spread(ours), spread(theirs), f"{ratio(ours, theirs):.2f}", target]
 
 
 def measure_watches(options):
@@ -102,7 +107,7 @@ def main():
     options = parse_options(parser, clients=4, watchers=8, rounds=1, seconds=1)
     prepare_host()
     save(options, table(["Measurement", "Ginnel", "etcd", "Ratio", "Target"],
-                        [measure_writes(options), measure_watches(options)]))
+                        [measure_writes(options, "SQLite"), measure_writes(options, "etcd"), measure_watches(options)]))
 
 
 if __name__ == "__main__":

@@ -47,7 +47,7 @@ def start_daemon(daemon, cores=None):
         daemon.process = subprocess.Popen(daemon.command("up", "--foreground"), stdout=log, stderr=log)
 
 
-def start_hubs(ginnel, directory, stack, count, cores=None):
+def start_hubs(ginnel, directory, stack, count, cores=None, settings=None):
     hubs = [Daemon(ginnel, os.path.join(directory, f"hub{number}")) for number in range(count)]
     for number, hub in enumerate(hubs):
         address = f"127.0.0.{number + 1}:{7700 + 10 * number}"
@@ -57,6 +57,8 @@ def start_hubs(ginnel, directory, stack, count, cores=None):
         else:
             hub.run("join", *flags, "--token-file", "-", input=hubs[0].run("invite", "--hub", "--name", hub.name))
         disable_tun(hub)
+        for key, value in (settings or {}).items():
+            hub.run("config", "set", key, value)
         stack.callback(lambda daemon=hub: kill(daemon.process))
         start_daemon(hub, cores)
         hub.run("wait", "--timeout", "50")
