@@ -11,13 +11,15 @@ namespace ginnel::sim::compare {
 namespace {
 
 constexpr char kUsage[] =
-    "usage: ginnel-sim-scorecard [--seed=N] [--seeds=COUNT] [--validation] [--named[=PREFIX]] "
-    "[--transport]\n"
-    "  --validation  start at seed 1000001; lower seeds are the tuning set\n"
-    "  --named       run the named scenarios instead of random ones\n"
-    "  --transport   run the transport alone, without the probes and trials of complete nodes\n"
-    "Prints each score as Ginnel's/the plain tunnel's. Fails unless 95% of the scenarios meet all "
-    "targets.\n";
+    "usage: ginnel-sim-scorecard [--seed=N] [--seeds=COUNT] [--validation]\n"
+    "           [--bottlenecks | --named[=PREFIX]] [--transport | --no-repair] [--misses=COUNT]\n"
+    "  --validation   start at seed 1000001; lower seeds are the tuning set\n"
+    "  --bottlenecks  run random scenarios with a policer, CoDel or BBR senders\n"
+    "  --named        run the named scenarios instead of random ones\n"
+    "  --transport    run the transport alone, without the probes and trials of complete nodes\n"
+    "  --no-repair    run nodes that never repair, to see how many scenarios miss by chance\n"
+    "  --misses       fail if more scenarios than this miss a target (default 0)\n"
+    "Prints each score as Ginnel's/the plain tunnel's.\n";
 constexpr std::uint64_t kFirstValidationSeed = 1'000'001;
 
 // Returns the names of the targets that were missed.
@@ -27,7 +29,7 @@ std::string missed_targets(const UplinkScenario& scenario, const Scorecard& own,
   if (own.late > std::min(plain.late + 0.01, scenario.late_max)) out += " late";
   if (own.damaged_key_frames > plain.damaged_key_frames) out += " key-frames";
   if (own.wire_bytes > 1.15 * plain.wire_bytes) out += " bytes";
-  if (own.bystander_rate < 0.7 * plain.bystander_rate) out += " bystander";
+  if (own.bystander_rate < scenario.bystander_ratio_min * plain.bystander_rate) out += " bystander";
   if (own.queue_loss > scenario.queue_loss_max) out += " loss";
   if (own.goodput < scenario.goodput_ratio_min * plain.goodput) out += " goodput";
   return out;
@@ -45,7 +47,7 @@ void print_scores(const Scorecard& own, const Scorecard& plain) {
   }
 }
 
-bool meets_targets(const std::vector<UplinkScenario>& scenarios, Tunnel tunnel) {
+std::size_t count_misses(const std::vector<UplinkScenario>& scenarios, Tunnel tunnel) {
   std::size_t misses = 0;
   for (const UplinkScenario& scenario : scenarios) {
     const Scorecard own = run_uplink_scenario(scenario, tunnel);
@@ -59,7 +61,7 @@ bool meets_targets(const std::vector<UplinkScenario>& scenarios, Tunnel tunnel) 
     std::fflush(stdout);
   }
   std::printf("%zu scenarios: %zu missed a target\n", scenarios.size(), misses);
-  return 20 * misses <= scenarios.size();
+  return misses;
 }
 
 int usage() {
@@ -68,12 +70,17 @@ int usage() {
 }
 
 int run(std::span<char*> arguments) {
-  std::uint64_t first = 1, count = 1;
+  std::uint64_t first = 1, count = 1, misses_max = 0;
+  auto* random_scenario = random_uplink_scenario;
   std::optional<std::string_view> prefix;
   Tunnel tunnel = Tunnel::kNodes;
   for (const std::string_view argument : arguments) {
     if (argument == "--transport") {
       tunnel = Tunnel::kTransport;
+    } else if (argument == "--no-repair") {
+      tunnel = Tunnel::kNodesWithoutRepair;
+    } else if (argument == "--bottlenecks") {
+      random_scenario = random_bottleneck_scenario;
     } else if (argument == "--validation") {
       first = kFirstValidationSeed;
     } else if (argument == "--named") {
@@ -81,19 +88,20 @@ int run(std::span<char*> arguments) {
     } else if (argument.starts_with("--named=")) {
       prefix = argument.substr(argument.find('=') + 1);
     } else if (!parse_number_flag(argument, "--seed=", first) &&
-               !parse_number_flag(argument, "--seeds=", count)) {
+               !parse_number_flag(argument, "--seeds=", count) &&
+               !parse_number_flag(argument, "--misses=", misses_max)) {
       return usage();
     }
   }
   std::vector<UplinkScenario> scenarios;
   for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    if (!prefix) scenarios.push_back(random_uplink_scenario(seed));
+    if (!prefix) scenarios.push_back(random_scenario(seed));
     for (const UplinkScenario& named : named_uplink_scenarios(seed)) {
       if (prefix && named.name.starts_with(*prefix)) scenarios.push_back(named);
     }
   }
   if (scenarios.empty()) return usage();
-  return meets_targets(scenarios, tunnel) ? 0 : 1;
+  return count_misses(scenarios, tunnel) <= misses_max ? 0 : 1;
 }
 
 }  // namespace

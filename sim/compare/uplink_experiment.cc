@@ -20,12 +20,22 @@ double ratio(auto part, auto whole) {
 }
 
 links::LossyLinkConfig access_link(const UplinkScenario& scenario) {
-  return {.rate = scenario.mbits * 1e6 / 8,
+  constexpr double kPolicedLineRate = 100e6 / 8;
+  const double rate = scenario.mbits * 1e6 / 8;
+  const bool is_policed = scenario.bottleneck == Bottleneck::kPolicer;
+  return {.rate = is_policed ? kPolicedLineRate : rate,
           .queue = scenario.queue,
+          .has_codel = scenario.bottleneck == Bottleneck::kCoDel,
           .delay = scenario.rtt / 2,
           .jitter = scenario.jitter,
           .preserves_order = true,
-          .loss = scenario.loss};
+          .loss = scenario.loss,
+          .policer = is_policed ? rate : 0,
+          .policer_burst = rate * to_seconds(scenario.queue)};
+}
+
+std::uint64_t drops_of(const links::LossyLink& link) {
+  return link.counts.queue_drops + link.counts.policer_drops;
 }
 
 class UplinkExperiment {
@@ -35,7 +45,7 @@ class UplinkExperiment {
 
   Scorecard run() {
     if (tunnel_ == Tunnel::kTransport) connect_transports();
-    if (tunnel_ == Tunnel::kNodes) connect_nodes();
+    if (tunnel_ == Tunnel::kNodes || tunnel_ == Tunnel::kNodesWithoutRepair) connect_nodes();
     start_traffic();
     scheduler_.run_until(begin_);
     counts_ = {};
@@ -46,7 +56,7 @@ class UplinkExperiment {
     const double seconds = to_seconds(scenario_.duration);
     Scorecard out{.goodput = links::to_mbps(counts_.payload, seconds),
                   .wire_bytes = ratio(wire, counts_.payload),
-                  .queue_loss = ratio(link.queue_drops, link.packets),
+                  .queue_loss = ratio(drops_of(forward_.link), link.packets),
                   .bystander_rate = links::to_mbps(counts_.bystander_payload, seconds),
                   .bystander_loss = ratio(counts_.bystander_drops, counts_.bystander_packets)};
     scheduler_.run_until(end_ + 1s);  // the last frames are still in flight
@@ -110,6 +120,7 @@ class UplinkExperiment {
     nodes_ = links::NodeTunnel::make(scheduler_, (is_upload ? reverse_ : forward_).link,
                                      (is_upload ? forward_ : reverse_).link,
                                      {.route = links::Route::kDirect,
+                                      .repair = tunnel_ == Tunnel::kNodes,
                                       .seed = scenario_.seed,
                                       .deliver = on_packet,
                                       .near_nodes = scenario_.peers});
@@ -133,15 +144,17 @@ class UplinkExperiment {
       case Tunnel::kPlain:
         return transmit(packet, kUdpHeaders + 32 + (packet.size() + 15) / 16 * 16, direction);
       case Tunnel::kTransport: return void(ends_[2 * peer + !is_forward].push(packet));
-      case Tunnel::kNodes: return nodes_->push(packet, is_forward == scenario_.is_upload, peer);
+      case Tunnel::kNodes:
+      case Tunnel::kNodesWithoutRepair:
+        return nodes_->push(packet, is_forward == scenario_.is_upload, peer);
     }
   }
   void send_outside(ConstBytes packet, Direction direction) {
-    const std::uint64_t drops = forward_.link.counts.queue_drops;
+    const std::uint64_t drops = drops_of(forward_.link);
     transmit(packet, packet.size(), direction);
     counts_.bystander_wire += packet.size();
     counts_.bystander_packets += direction == Direction::kForward;
-    counts_.bystander_drops += forward_.link.counts.queue_drops - drops;
+    counts_.bystander_drops += drops_of(forward_.link) - drops;
   }
   void transmit(ConstBytes packet, std::size_t wire_bytes, Direction direction) {
     links::SharedLink& link = direction == Direction::kForward ? forward_ : reverse_;
@@ -175,7 +188,8 @@ class UplinkExperiment {
 
   void start_transfer(std::optional<std::size_t> peer, Transfer kind) {
     const std::uint16_t port = add_flow(peer, {});
-    links::TcpFlow::Config config{.port = port, .segment_bytes = kPayloadBytes};
+    links::TcpFlow::Config config{
+        .port = port, .segment_bytes = kPayloadBytes, .uses_bbr = scenario_.uses_bbr};
     Page* page = nullptr;
     if (kind == Transfer::kPages) {
       config.bytes = kPageBytes;

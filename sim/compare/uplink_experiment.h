@@ -8,6 +8,7 @@ enum class Tunnel {
   kPlain,      // adds WireGuard's headers, and does nothing else
   kTransport,  // manages all packets, but has no path probes or trials
   kNodes,      // complete nodes with the default settings
+  kNodesWithoutRepair,
 };
 
 // Covers the time after settling. Rates are in Mbit/s, and fractions from 0 to 1.
@@ -17,7 +18,7 @@ struct Scorecard {
   std::ptrdiff_t damaged_key_frames = 0;  // too few to show in `late`
   double page_seconds = 0;                // the mean
   double wire_bytes = 0;                  // in both directions, per delivered byte
-  double queue_loss = 0;                  // at the bottleneck
+  double queue_loss = 0;                  // at the bottleneck's queue or policer
   double bystander_rate = 0;
   double bystander_loss = 0;
 };

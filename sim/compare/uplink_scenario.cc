@@ -64,6 +64,17 @@ UplinkScenario random_uplink_scenario(std::uint64_t seed) {
   return out;
 }
 
+UplinkScenario random_bottleneck_scenario(std::uint64_t seed) {
+  UplinkScenario out = random_uplink_scenario(seed);
+  out.name = "bottleneck";
+  out.bottleneck =
+      std::array{Bottleneck::kTailDrop, Bottleneck::kCoDel, Bottleneck::kPolicer}[seed % 3];
+  out.uses_bbr = out.bottleneck == Bottleneck::kTailDrop;
+  out.transfers.assign(out.peers, Transfer::kTcp);
+  out.streams.clear();
+  return out;
+}
+
 std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
   using enum Transfer;
   std::vector<UplinkScenario> out = {
@@ -138,6 +149,39 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
        .streams = {kVoice},
        .settling = 0s},
       {.name = "call", .streams = {kVoice}},
+      // These need complete nodes, because the transport alone never steps aside.
+      {.name = "nodes-policed-server",
+       .mbits = 5,
+       .rtt = 80ms,
+       .queue = 80ms,
+       .bottleneck = Bottleneck::kPolicer,
+       .peers = 4,
+       .transfers = std::vector(4, kTcp),
+       .queue_loss_max = 0.09},
+      {.name = "nodes-codel-housemate",
+       .queue = 300ms,
+       .bottleneck = Bottleneck::kCoDel,
+       .peers = 3,
+       .transfers = std::vector(3, kTcp),
+       .has_bystander = true,
+       .bystander_ratio_min = 0.6},
+      {.name = "nodes-bbr-host",
+       .transfers = {kTcp},
+       .has_bystander = true,
+       .uses_bbr = true,
+       .goodput_ratio_min = 0.6},
+      {.name = "nodes-lossy-uploads",
+       .mbits = 20,
+       .rtt = 100ms,
+       .loss = 0.03,
+       .peers = 3,
+       .transfers = std::vector(3, kTcp),
+       .goodput_ratio_min = 4},
+      {.name = "nodes-bloated-call",
+       .queue = 300ms,
+       .transfers = {kTcp},
+       .streams = {kVoice},
+       .late_max = 0.01},
   };
   for (UplinkScenario& scenario : out) scenario.seed = seed;
   return out;
@@ -145,11 +189,14 @@ std::vector<UplinkScenario> named_uplink_scenarios(std::uint64_t seed) {
 
 std::string describe(const UplinkScenario& scenario) {
   constexpr std::array kTransfers = {"TCP", "QUIC", "pages"};
+  constexpr std::array kBottlenecks = {"", "CoDel, ", "policer, "};
   std::ostringstream out;
   out.precision(3);
   out << scenario.mbits << " Mbit/s " << scenario.rtt / 1ms << "+" << scenario.queue / 1ms
       << " ms, jitter " << scenario.jitter / 1ms << " ms, "
-      << (scenario.is_upload ? "to " : "from ") << scenario.peers << " peers:";
+      << kBottlenecks[static_cast<std::size_t>(scenario.bottleneck)]
+      << (scenario.uses_bbr ? "BBR, " : "") << (scenario.is_upload ? "to " : "from ")
+      << scenario.peers << " peers:";
   if (!scenario.transfers.empty())
     out << " " << kTransfers[static_cast<std::size_t>(scenario.transfers.front())];
   std::string_view previous;

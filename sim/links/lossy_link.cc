@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 namespace ginnel::sim::links {
 namespace {
@@ -47,10 +48,39 @@ bool LossyLink::enqueue(Instant now, std::size_t bytes) {
     return wait.has_value();
   }
   if (now >= lossless_until_ && queue_delay(now) > config_.queue) return false;
+  if (config_.has_codel && !passes_codel(now)) return false;
   free_at_ =
       std::max(free_at_, now) +
       Nanoseconds(static_cast<std::int64_t>(static_cast<double>(bytes) / config_.rate * 1e9));
   return true;
+}
+
+// RFC 8289 section 5. CoDel decides when a packet leaves the queue, and in a FIFO with a constant
+// rate, that time is known when it enters.
+bool LossyLink::passes_codel(Instant now) {
+  constexpr Nanoseconds kTarget = 5ms, kInterval = 100ms;
+  constexpr double kMtu = 1500;
+  const Nanoseconds sojourn = queue_delay(now);
+  const Instant leaves = now + sojourn;
+  if (sojourn < kTarget || seconds(sojourn) * config_.rate <= kMtu) {
+    codel_.above_target_since.reset();
+    codel_.is_dropping = false;
+    return true;
+  }
+  if (!codel_.above_target_since) codel_.above_target_since = leaves;
+  if (leaves < (codel_.is_dropping ? codel_.drop_next : *codel_.above_target_since + kInterval))
+    return true;
+  if (std::exchange(codel_.is_dropping, true)) {
+    ++codel_.count;
+  } else {
+    const bool is_recent = leaves - codel_.drop_next < 16 * kInterval;
+    codel_.last_count = codel_.count =
+        is_recent ? std::max(codel_.count - codel_.last_count, 1) : 1;
+    codel_.drop_next = leaves;
+  }
+  codel_.drop_next =
+      codel_.drop_next + std::chrono::round<Nanoseconds>(kInterval / std::sqrt(codel_.count));
+  return false;
 }
 
 bool LossyLink::passes_policer(Instant now, double bytes) {

@@ -18,6 +18,7 @@ inline double seconds(Nanoseconds time) { return std::chrono::duration<double>(t
 struct LossyLinkConfig {
   double rate = 12.5e6;  // bytes per second
   Nanoseconds queue = 50ms;
+  bool has_codel = false;  // RFC 8289, on one queue for all flows; not with a `trace`
   Nanoseconds delay = 50ms;
   Nanoseconds jitter{0};         // uniform; may reorder packets
   bool preserves_order = false;  // prevents reordering by jitter
@@ -65,7 +66,15 @@ class LossyLink {
   Counts counts;
 
  private:
+  struct CoDelState {
+    std::optional<Instant> above_target_since;
+    Instant drop_next{};
+    int count = 0, last_count = 0;
+    bool is_dropping = false;
+  };
+
   bool enqueue(Instant now, std::size_t bytes);
+  bool passes_codel(Instant now);
   bool passes_policer(Instant now, double bytes);
   bool is_lost(Instant now, double bytes);
   double loss_at(double rate) const;
@@ -75,6 +84,7 @@ class LossyLink {
   Instant free_at_{};
   Instant lossless_until_{};
   TraceQueue trace_queue_;
+  CoDelState codel_;
   Instant last_out_{};
   Instant policed_at_{};
   double tokens_ = 0;
