@@ -57,6 +57,9 @@ struct Options {
   std::uint64_t cross_tunnels = 1;
   std::uint64_t queue = 0;
   std::uint64_t messages = 0;
+  std::uint64_t stream = 0;
+  std::uint64_t load_start = 0;
+  std::uint64_t download = 0;
   std::uint64_t bulk = 1;
   std::uint64_t late = 0;
   std::uint64_t window = 4;
@@ -91,6 +94,9 @@ constexpr Option kOptions[] = {
     {"--window=", &Options::window, "maximum TCP window in MB"},
     {"--greedy=", &Options::greedy, "1: use an always-backlogged sender instead of TCP"},
     {"--messages=", &Options::messages, "1: send messages between nodes instead of TCP"},
+    {"--stream=", &Options::stream, "1: send a stream beside small messages instead of TCP"},
+    {"--load-start=", &Options::load_start, "start the stream or the greedy sender after N s"},
+    {"--download=", &Options::download, "only time a first download of N kB"},
     {"--pings=", &Options::pings, "1: also measure ping latency"},
     {"--cross-traffic=", &Options::cross_traffic, "cross traffic (1: CUBIC, 2: BBR, 3: tunnels)"},
     {"--cross-traffic-start=", &Options::cross_traffic_start, "start cross traffic after N ms"},
@@ -208,6 +214,13 @@ void run(std::string_view name, const LinkExperimentConfig& config, const Option
   std::fflush(stdout);
 }
 
+void time_download(std::string_view name, LinkExperimentConfig config, std::uint64_t bytes) {
+  constexpr double kInitialCwnd = 32;  // as on the daemon's routes
+  config.load = Load::kNone;
+  std::printf("%-12.*s %6.2f s\n", static_cast<int>(name.size()), name.data(),
+              seconds(LinkExperiment(config).download(bytes, kInitialCwnd)));
+}
+
 LinkExperimentConfig make_config(const Options& options, const LossyLinkConfig& link) {
   LossyLinkConfig reverse = link;
   if (options.reverse_rate > 0) reverse.rate = 125'000 * static_cast<double>(options.reverse_rate);
@@ -216,11 +229,13 @@ LinkExperimentConfig make_config(const Options& options, const LossyLinkConfig& 
           .route = static_cast<Route>(options.route),
           .repair = options.repair > 0,
           .load = options.messages > 0 ? Load::kMessages
+                  : options.stream > 0 ? Load::kStream
                   : options.greedy > 0 ? Load::kGreedy
                   : options.bulk > 0   ? Load::kTcp
                                        : Load::kNone,
           .uses_bbr = options.bbr > 0,
           .reverse_tcp = options.upload > 0,
+          .load_start = 1s * static_cast<int>(options.load_start),
           .pings = options.pings > 0,
           .cross_traffic = static_cast<CrossTraffic>(options.cross_traffic),
           .cross_traffic_start = 1ms * static_cast<int>(options.cross_traffic_start),
@@ -241,7 +256,11 @@ int run_links(Options options) {
       return 2;
     }
     if (options.queue > 0) link->queue = 1ms * static_cast<int>(options.queue);
-    run(spec, make_config(options, *link), options);
+    if (options.download > 0) {
+      time_download(spec, make_config(options, *link), 1000 * options.download);
+    } else {
+      run(spec, make_config(options, *link), options);
+    }
   }
   return 0;
 }
@@ -302,7 +321,7 @@ int main(int argc, char** argv) {
       options.link_specs.push_back(text);
     }
   }
-  if (options.route > 4 || (options.messages > 0 && options.route < 2) ||
+  if (options.route > 4 || (options.messages + options.stream > 0 && options.route < 2) ||
       (options.greedy > 0 && options.route != 1)) {
     std::fputs("this workload cannot use this route (see --help)\n", stderr);
     return 2;

@@ -56,6 +56,7 @@ LinkExperiment::LinkExperiment(const LinkExperimentConfig& config)
     scheduler.schedule(Instant{} + config.load_start, [this] { feed(); });
   if (config.pings) ping();
   if (config.load == Load::kMessages) feed_messages();
+  if (config.load == Load::kStream) feed_stream();
   scheduler.schedule(Instant{} + config.cross_traffic_start, [this] { start_cross_traffic(); });
   if (config.print_interval > 0ns) print(0, 0);
 }
@@ -109,6 +110,11 @@ void LinkExperiment::send_bare(ConstBytes packet, bool is_far) {
 void LinkExperiment::feed_messages() {
   nodes->send_messages();
   scheduler.schedule(scheduler.now() + 5ms, [this] { feed_messages(); });
+}
+
+void LinkExperiment::feed_stream() {
+  nodes->run_streams(scheduler.now() >= Instant{} + config_.load_start);
+  scheduler.schedule(scheduler.now() + 2ms, [this] { feed_stream(); });
 }
 
 void LinkExperiment::print(std::uint64_t delivered_before, std::uint64_t cross_before) {

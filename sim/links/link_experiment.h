@@ -20,6 +20,7 @@ enum class Load : std::uint8_t {
   kTcp,       // one connection
   kGreedy,    // an always-backlogged sender; requires Route::kCore
   kMessages,  // requires a route between nodes
+  kStream,    // the same; a byte stream, beside small messages on another
 };
 
 enum class CrossTraffic : std::uint8_t { kNone, kCubic, kBbr, kTunnel };
@@ -32,7 +33,7 @@ struct LinkExperimentConfig {
   Load load = Load::kTcp;
   bool uses_bbr = false;      // instead of CUBIC
   bool reverse_tcp = false;   // adds a transfer from the far end
-  Nanoseconds load_start{0};  // kGreedy only
+  Nanoseconds load_start{0};  // kGreedy and kStream only
   bool pings = false;         // 64-byte echoes through the tunnel at 30 Hz
   CrossTraffic cross_traffic = CrossTraffic::kNone;
   Nanoseconds cross_traffic_start{0};
@@ -75,6 +76,7 @@ class LinkExperiment {
   void send(Route route, ConstBytes packet, bool is_far);
   void send_bare(ConstBytes packet, bool is_far);
   void feed_messages();
+  void feed_stream();
   void deliver(ConstBytes packet, bool is_far);
   void ping();
   void feed();

@@ -1,5 +1,6 @@
 #include "sim/links/node_tunnel.h"
 
+#include "node/messaging/streams.h"
 #include "node/reporting/status_view.h"
 #include "sim/nodes/network.h"
 
@@ -40,6 +41,25 @@ class WorldTunnel final : public NodeTunnel, Workload {
       }
     });
   }
+  void run_streams(bool sends_bulk) override {
+    run([&] {
+      node::Streams& near = network_.node(near_[0])->streams();
+      node::Streams& far = network_.node(far_)->streams();
+      if (!bulk_.is_open()) {
+        open_next_stream();
+      } else {
+        while (sends_bulk && near.write(*bulk_.near, message_)) continue;
+        while (const auto bytes = far.take(*bulk_.far)) message_bytes_ += bytes->size();
+        if (world_.now() >= next_echo_) {
+          (void)near.write(*echo_.near, ConstBytes(message_).first(64));
+          next_echo_ = world_.now() + 33ms;
+        }
+        while (const auto bytes = far.take(*echo_.far)) (void)far.write(*echo_.far, *bytes);
+        while (near.take(*echo_.near)) continue;
+      }
+      for (const MachineId machine : {near_[0], far_}) world_.poke(machine);
+    });
+  }
   std::uint64_t message_bytes() const override { return message_bytes_; }
   PeerInfo peer() override {
     return network_.node(near_[0])
@@ -49,6 +69,18 @@ class WorldTunnel final : public NodeTunnel, Workload {
   }
 
  private:
+  struct StreamEnds {
+    std::optional<node::StreamId> near, far;
+    bool is_opening = false;
+    bool is_open() const { return near && far; }
+  };
+
+  // Streams are opened one at a time.
+  StreamEnds& opening() { return echo_.is_open() ? bulk_ : echo_; }
+  void open_next_stream() {
+    if (std::exchange(opening().is_opening, true)) return;
+    network_.node(near_[0])->streams().open(world_.now(), 1, "far", "stream", 1min);
+  }
   void connect(Nanoseconds delay) {
     const NatKind nat =
         config_.route == Route::kRelayed ? NatKind::kSymmetric : NatKind::kPortrestricted;
@@ -88,6 +120,14 @@ class WorldTunnel final : public NodeTunnel, Workload {
     message_bytes_ += bytes.size();
   }
   void on_ack_result(MachineId, const node::AckCompleted&) override {}
+  std::vector<std::string> stream_channels() const override { return {"stream"}; }
+  void on_stream_event(MachineId at, const node::Event& event) override {
+    if (const auto* incoming = std::get_if<node::StreamIncoming>(&event)) {
+      if (network_.node(at)->streams().accept(incoming->id)) opening().far = incoming->id;
+    } else if (const auto* opened = std::get_if<node::StreamOpened>(&event)) {
+      if (opened->stream) opening().near = *opened->stream;
+    }
+  }
 
   Scheduler& scheduler_;
   Config config_;
@@ -100,6 +140,8 @@ class WorldTunnel final : public NodeTunnel, Workload {
   Nanoseconds offset_{0};
   const ByteVector message_ = ByteVector(16'000);
   std::uint64_t message_bytes_ = 0;
+  StreamEnds echo_, bulk_;
+  Instant next_echo_;
 };
 
 }  // namespace

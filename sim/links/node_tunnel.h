@@ -34,7 +34,10 @@ class NodeTunnel {
   virtual void push(ConstBytes packet, bool is_far, std::size_t near_index = 0) = 0;
   // Fills the near node's send window with messages.
   virtual void send_messages() = 0;
-  virtual std::uint64_t message_bytes() const = 0;  // received
+  // The same with a byte stream, beside a second one on which the far node echoes small messages.
+  // Call every few milliseconds.
+  virtual void run_streams(bool sends_bulk) = 0;
+  virtual std::uint64_t message_bytes() const = 0;  // received, also on the bulk stream
   // The near node's view of the far one.
   virtual PeerInfo peer() = 0;
 };
