@@ -39,7 +39,8 @@ class Bbr final : public CongestionController {
   double pacing_rate() const override;
   std::size_t cwnd() const override;
   Model model() const override {
-    return {max_bw_.get(), min_rtt_.value_or(0ns), random_loss_.fec_rate()};
+    return {max_bw_.get(), min_rtt_.value_or(0ns), min_rtt_ ? queue_.base_rtt() : 0ns,
+            random_loss_.fec_rate()};
   }
 
  private:

@@ -23,6 +23,7 @@ class CongestionController {
   struct Model {
     double bandwidth = 0;  // 0 if unknown
     Nanoseconds min_rtt{0};
+    Nanoseconds base_rtt{0};
     double random_loss = 1;  // 1 if unknown
   };
   virtual Model model() const = 0;

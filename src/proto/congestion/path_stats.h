@@ -7,8 +7,9 @@
 namespace ginnel::congestion {
 
 struct PathStats {
-  double rate = 0;         // bandwidth in bytes per second; 0 if unknown
-  Nanoseconds min_rtt{0};  // 0 if unknown
+  double rate = 0;          // bandwidth in bytes per second; 0 if unknown
+  Nanoseconds min_rtt{0};   // 0 if unknown
+  Nanoseconds base_rtt{0};  // the same, without the queue of other flows
   Nanoseconds smoothed_rtt{0};
   double loss = 0;               // 0..1, over about the last 1000 packets
   double random_loss = 0;        // the part of the loss that no full queue explains

@@ -49,15 +49,19 @@ void PathTransport::on_packet_sent(Instant now, std::size_t bytes, bool is_app_l
   const bool is_cwnd_limited = in_flight + bytes >= cwnd;
   // The first flight after idling cannot fill the path, even if more data is queued.
   const bool was_idle = std::exchange(was_app_limited_, is_app_limited) && in_flight < bytes;
-  is_app_limited = is_app_limited && !is_cwnd_limited;
+  is_app_limited = (is_app_limited && !is_cwnd_limited) || now < rate_limit_.until;
   sent_packets_.on_packet_sent(now, bytes, is_app_limited || was_idle, controller_->mark());
-  pacer_.on_packet_sent(now, bytes, controller_->pacing_rate(),
-                        !is_app_limited && !is_cwnd_limited);
+  pacer_.on_packet_sent(now, bytes, pacing_rate(now), !is_app_limited && !is_cwnd_limited);
   wants_probe_ = false;
 }
 
 void PathTransport::yield(Instant now, std::size_t bytes) {
-  pacer_.on_packet_sent(now, bytes, controller_->pacing_rate(), false);
+  pacer_.on_packet_sent(now, bytes, pacing_rate(now), false);
+}
+
+double PathTransport::pacing_rate(Instant now) const {
+  const double rate = controller_->pacing_rate();
+  return now < rate_limit_.until ? std::min(rate, rate_limit_.rate) : rate;
 }
 
 Result<void, recovery::Drop> PathTransport::handle_ack(Instant now, ConstBytes body) {
@@ -128,6 +132,7 @@ void PathTransport::restart() {
   // The users must retransmit these packets, but the new path did not lose them.
   (void)sent_packets_.take_new_outcomes();
   pacer_ = {};
+  rate_limit_ = {};
   bytes_beyond_cwnd_ = 0;
   pto_count_ = 0;
   wants_probe_ = false;
@@ -181,6 +186,7 @@ PathStats PathTransport::stats() const {
   const CongestionController::Model model = controller_->model();
   return {.rate = model.bandwidth,
           .min_rtt = model.min_rtt,
+          .base_rtt = model.base_rtt,
           .smoothed_rtt = sent_packets_.rtt().has_sample() ? smoothed_rtt() : 0ns,
           .loss = loss_.value,
           .random_loss = std::min(model.random_loss, loss_.value),

@@ -66,6 +66,9 @@ class PathTransport {
   void on_packet_sent(Instant now, std::size_t bytes, bool is_app_limited);
   // Pauses for `bytes` that were sent outside this transport, possibly through its bottleneck.
   void yield(Instant now, std::size_t bytes);
+  // Paces at no more than `rate` bytes per second, which must be positive, until `until` or a
+  // restart(). Meanwhile the sender counts as app-limited, so the bandwidth estimate survives.
+  void limit_rate(double rate, Instant until) { rate_limit_ = {rate, until}; }
   // On error, the state is unchanged.
   Result<void, recovery::Drop> handle_ack(Instant now, ConstBytes body);
   // Reports each packet once. A packet reported as lost may still arrive if it was reordered.
@@ -118,6 +121,12 @@ class PathTransport {
     void add(bool sample, double weight_max);
   };
 
+  struct RateLimit {
+    double rate = 0;
+    Instant until{};
+  };
+
+  double pacing_rate(Instant now) const;
   void count_outcomes();
   std::optional<Instant> probe_time() const;
 
@@ -125,6 +134,7 @@ class PathTransport {
   recovery::ReceivedPacketTracker received_packets_;
   std::unique_ptr<CongestionController> controller_;
   Pacer pacer_;
+  RateLimit rate_limit_;
   Nanoseconds lowest_rtt_;  // never rises, so a pause cannot inflate it; 0 without an initial RTT
   recovery::PacketNumber first_after_outage_ = 0;
   recovery::PacketNumber last_counted_ = 0;
