@@ -49,13 +49,15 @@ ginnel_test(node_test NODE
     messaging/messaging_test.cc messaging/suspended_channels_test.cc paths/path_manager_test.cc
     paths/port_search/port_search_manager_test.cc routing/routes/route_selector_test.cc
     sessions/authorization_test.cc sessions/backlog_test.cc
-    core/session_state/hello_exchange_test.cc core/session_state/step_aside_policy_test.cc
+    core/session_state/hello_exchange_test.cc
     core/session_state/hub_link_test.cc core/session_state/ip_mode_test.cc
     core/session_state/message_duplicator_test.cc core/session_state/peer_link_test.cc
     core/session_state/peer_timeout_test.cc core/session_state/session_table_test.cc
     reporting/link_map_test.cc testing/message_fuzzer.cc
     routing/wg_clients/wg_client_manager_test.cc
   DEPS ${fixtures})
+ginnel_test(node_step_aside_test NODE SOURCES core/session_state/benefit_monitor_test.cc
+  core/session_state/step_aside_policy_test.cc DEPS ginnel_node_core)
 ginnel_test(node_health_test NODE SOURCES members/health_reports_test.cc reporting/sighting_service_test.cc
   DEPS ${fixtures})
 ginnel_test(node_directory_test NODE SOURCES members/directory/listings_test.cc members/directory/on_demand_test.cc

@@ -3,6 +3,7 @@ ginnel_module(node_core NODE
     identity/bootstrap.cc identity/epoch.cc identity/handshake_history.cc identity/joiner.cc
     identity/hub_certificate_fetcher.cc
     identity/pins.cc identity/trust_store.cc session_state/step_aside_policy.cc
+    session_state/benefit_monitor.cc session_state/joint_slowdown.cc session_state/traffic_period.cc
     session_state/hello_exchange.cc session_state/hub_link.cc session_state/peer_link.cc
     session_state/session_table.cc
   DEPS ginnel_base ginnel_channels ginnel_congestion ginnel_crypto ginnel_dataplane ginnel_directory

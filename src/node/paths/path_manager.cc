@@ -284,7 +284,10 @@ void PathManager::report_traffic(Instant now, Session& session) {
 
 path::Traffic PathManager::traffic_of(Instant now, const Session& session) const {
   const bool is_saturated = session.link() && now - session.link()->path().saturated_at() <= 1s;
-  path::Traffic traffic{is_saturated, session.tx_total(), session.rx_total()};
+  // A transfer that repair has left to its own congestion control still needs trials.
+  const SessionLoad* load = session.repair ? session.repair->load.get() : nullptr;
+  const bool has_bulk = load && load->step_aside.is_path_limited();
+  path::Traffic traffic{is_saturated || has_bulk, session.tx_total(), session.rx_total()};
   if (is_saturated) traffic.min_rtt_us = drained_rtt_us(now, session);
   return traffic;
 }

@@ -210,6 +210,34 @@ struct TransportTunables {
     std::array<Nanoseconds, 4> retry_delays = {1min, 4min, 16min, 64min};  // empirical
   } step_aside;
 
+  // Whether repair pays for bulk traffic.
+  struct Benefit {
+    double gain_min = 2;         // over plain TCP; empirical: CUBIC can exceed the formula
+    double backlog_ratio = 0.5;  // of the time, for traffic to be bulk; empirical
+    Nanoseconds warm_up = 1s;    // empirical
+    Nanoseconds period = 2s;     // empirical
+    int unpaid_periods = 2;      // consecutive, before stepping aside; empirical
+    Nanoseconds gap_max = 1s;    // between samples; empirical
+    // Afterward, the node's goodput must keep this part of what it was, in every such period.
+    double kept_ratio = 0.75;           // empirical
+    double congested_kept_ratio = 0.6;  // empirical: it has had more than its share
+    Nanoseconds unmanaged_period = 3s;  // empirical: outlasts TCP's recovery from the switch
+    // One session may fall below this part only if the others take this part of what it lost.
+    double collapsed_ratio = 0.2;  // empirical
+    double taken_ratio = 0.25;     // empirical
+  } benefit;
+
+  // The joint slowdown of a node's sessions.
+  struct Slowdown {
+    double rate_ratio = 0.25;       // of the goodput; empirical: outweighs one session that is late
+    Nanoseconds duration = 1200ms;  // after the rates have settled; empirical
+    Nanoseconds rtt_max = 500ms;    // limits the time for settling; empirical
+    std::array<Nanoseconds, 3> spacings = {3s, 12s, 30s};  // the last repeats; empirical
+    // The loss has vanished if at most this part of the expected packets was lost.
+    double vanished_ratio = 0.25;  // empirical
+    double expected_min = 4;       // lost packets; empirical
+  } slowdown;
+
   // A session's transport state and status.
   struct Link {
     // A hub has many idle sessions, and old estimates are of little use.

@@ -194,8 +194,10 @@ std::size_t PeerLink::append_number(Instant now, std::size_t size, std::size_t o
 }
 
 bool PeerLink::is_backlogged(Instant now) const {
-  return now < streams_backlogged_until_ || (sender_ && sender_->has_packet(now));
+  return now < streams_backlogged_until_ || has_ip_backlog(now);
 }
+
+bool PeerLink::has_ip_backlog(Instant now) const { return sender_ && sender_->has_packet(now); }
 
 void PeerLink::on_packet_sent(Instant now, std::size_t bytes) {
   path_.on_packet_sent(now, bytes, !is_backlogged(now));

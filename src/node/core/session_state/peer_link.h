@@ -71,6 +71,7 @@ class PeerLink {
 
   // Whether IP packets are queued, or the KCP streams had more data after their last packet.
   bool is_backlogged(Instant now) const;
+  bool has_ip_backlog(Instant now) const;
 
   struct StreamPacket {
     std::size_t overhead_bytes = 0;

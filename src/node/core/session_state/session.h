@@ -115,7 +115,8 @@ struct SessionRelay {
 // The part of SessionRepair that only sessions with more than a trickle of traffic need.
 struct SessionLoad {
   std::optional<Instant> saturated_since;
-  std::uint64_t ip_bytes = 0;  // sent through the control thread
+  std::uint64_t ip_bytes = 0;                  // sent through the control thread
+  std::optional<std::uint64_t> counted_bytes;  // of all IP packets, in the node's total
   StepAsidePolicy step_aside;
 };
 

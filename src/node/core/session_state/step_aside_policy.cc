@@ -64,10 +64,22 @@ void ControlLoad::on_trial_failed(Instant now) {
 // --- StepAsidePolicy
 
 StepAsidePolicy::Change StepAsidePolicy::update(Instant now, const Sample& sample,
-                                                ControlLoad& load) {
+                                                ControlLoad& load, JointSlowdown& slowdown) {
   const Nanoseconds interval = now - sent_.updated_at();
   measure(now, sample);
-  return aside_ ? review(now, sample, interval, load) : consider_stepping_aside(now, sample, load);
+  if (is_aside_for_bulk()) return review_benefit(now, sample, slowdown);
+  if (aside_) return review(now, sample, interval, load);
+  const Change change = consider_stepping_aside(now, sample, load);
+  if (change == Change::kNone && sample.is_managed && now >= retry_at_)
+    return check_benefit(now, sample, slowdown);
+  benefit_.reset();
+  return change;
+}
+
+StepAsidePolicy::Change StepAsidePolicy::on_route_change() {
+  benefit_.reset();
+  holds_ = 0;
+  return is_aside_for_bulk() ? resume() : Change::kNone;
 }
 
 bool StepAsidePolicy::overrules(IpMode::Reason reason) const {
@@ -79,6 +91,7 @@ bool StepAsidePolicy::overrules(IpMode::Reason reason) const {
     // slow link keeps it, because it has the longest queue and costs the thread little. Speed alone
     // does not overrule it either: it may be that of a download, while the uplink is full.
     case IpMode::kSaturated:
+      if (aside_->cause == Cause::kNoBenefit) return true;
       return aside_->cause == Cause::kLoad && smoothed_sent_ >= kStepAside.lossy_rate_min;
     case IpMode::kHubRate: break;  // known, and not a prediction
   }
@@ -91,7 +104,7 @@ double StepAsidePolicy::offloaded_rate(Instant now) const {
 }
 
 void StepAsidePolicy::measure(Instant now, const Sample& sample) {
-  sent_.update(now, sample.ip_bytes);
+  sent_.update(now, sample.bulk.ip_bytes);
   smoothed_sent_ = std::lerp(smoothed_sent_, sent_.rate, kStepAside.rate_gain);
   // The receiving end of a fast transfer counts as fast too, for its TCP ACKs.
   if (now - sustained_.updated_at() >= kStepAside.speed_interval) {
@@ -177,13 +190,49 @@ StepAsidePolicy::Change StepAsidePolicy::review(Instant now, const Sample& sampl
   return resume();
 }
 
+StepAsidePolicy::Change StepAsidePolicy::check_benefit(Instant now, const Sample& sample,
+                                                       JointSlowdown& slowdown) {
+  if (!benefit_.update_managed(now, sample.bulk, slowdown)) return Change::kNone;
+  return step_aside(now, Cause::kNoBenefit);
+}
+
+StepAsidePolicy::Change StepAsidePolicy::review_benefit(Instant now, const Sample& sample,
+                                                        const JointSlowdown& slowdown) {
+  const Nanoseconds age = now - aside_->since;
+  if (age >= kStepAside.retry_delays[holds_]) {
+    failures_ = 0;
+    if (holds_ + 1u < kStepAside.retry_delays.size()) ++holds_;
+    return resume();
+  }
+  const BenefitMonitor::Outcome outcome = benefit_.update_unmanaged(now, sample.bulk);
+  if (outcome == BenefitMonitor::Outcome::kKeptUp) return Change::kNone;
+  if (outcome == BenefitMonitor::Outcome::kDisplaced) {
+    if (!slowdown.has_nominee(now)) return Change::kNone;
+    // A session that is still managed may have displaced this one, and it takes two to test that.
+    // If it happens again, the test has not helped.
+    if (failures_ == 0) {
+      failures_ = 1;
+      return resume();
+    }
+  } else if (age >= 2 * kTunables.benefit.unmanaged_period &&
+             sent_.rate < kTunables.queue.sparse_rate) {
+    // Heavy loss stops plain TCP at once. Traffic that stops later has ended, which says nothing
+    // against the next transfer.
+    return resume();
+  }
+  if (sample.loss_reported_at > aside_->since) return return_to_repair(now);
+  back_off(now);
+  return resume();
+}
+
 StepAsidePolicy::Change StepAsidePolicy::resume() {
+  benefit_.reset();
   aside_.reset();
   return Change::kResume;
 }
 
 StepAsidePolicy::Change StepAsidePolicy::return_to_repair(Instant now) {
-  aside_.reset();
+  resume();
   back_off(now);
   return Change::kRepair;
 }

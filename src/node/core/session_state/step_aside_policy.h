@@ -3,7 +3,7 @@
 // policy overrules them by measuring what the traffic really achieves.
 //
 //   load.set_busy_time(now, total);    // from the driver
-//   policy.update(now, sample, load);  // several times per second, while packets arrive
+//   policy.update(now, sample, load, slowdown);  // several times per second, while packets arrive
 //   if (policy.overrules(IpMode::kLoss)) ...
 //
 // docs/design/transport.md explains the rules. Not thread-safe. Never allocates.
@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "base/instant.h"
+#include "node/core/session_state/benefit_monitor.h"
 #include "node/core/session_state/ip_mode.h"
 #include "node/core/session_state/throughput_meter.h"
 
@@ -52,13 +53,13 @@ class ControlLoad {
 class StepAsidePolicy {
  public:
   struct Sample {
-    std::uint64_t ip_bytes = 0;     // cumulative; sent IP packets, without the overhead of repair
     std::uint64_t total_bytes = 0;  // cumulative; all traffic in both directions
     Nanoseconds rtt{0};
     bool is_managed = false;
     bool is_repairing = false;  // loss is among the reasons
     Instant last_loss;          // of any packet
     Instant loss_reported_at;   // the last report of loss that would limit TCP
+    BenefitMonitor::Sample bulk;
   };
   enum class Change : std::uint8_t {
     kNone,
@@ -68,19 +69,26 @@ class StepAsidePolicy {
   };
 
   // `now` must strictly increase.
-  Change update(Instant now, const Sample& sample, ControlLoad& load);
+  Change update(Instant now, const Sample& sample, ControlLoad& load, JointSlowdown& slowdown);
+  // What was measured on the old route says nothing about the new one.
+  Change on_route_change();
   // Call for each report of loss that would limit TCP.
   void on_loss_report() {
     if (aside_) ++aside_->loss_reports;
   }
 
   bool is_aside() const { return aside_.has_value(); }
+  // Whether repair stands aside for a transfer that fills its path, and might do better on another.
+  // After a joint slowdown, the bottleneck is known to be shared with other sessions.
+  bool is_path_limited() const { return is_aside_for_bulk() && !benefit_.was_congested(); }
   bool overrules(IpMode::Reason reason) const;
   // The recent bytes per second that are unmanaged because the thread was saturated.
   double offloaded_rate(Instant now) const;
+  // Set during a joint slowdown. The caller must apply it to the path.
+  std::optional<BenefitMonitor::RateLimit> rate_limit() const { return benefit_.rate_limit(); }
 
  private:
-  enum class Cause : std::uint8_t { kSpeed, kLoad };
+  enum class Cause : std::uint8_t { kSpeed, kLoad, kNoBenefit };
   struct Aside {
     Cause cause = Cause::kSpeed;
     bool is_trial = false;  // until it has passed
@@ -90,12 +98,15 @@ class StepAsidePolicy {
     double rate_min = 0;   // bytes per second; below it, repair would do better
   };
 
+  bool is_aside_for_bulk() const { return aside_ && aside_->cause == Cause::kNoBenefit; }
   void measure(Instant now, const Sample& sample);
   Change consider_stepping_aside(Instant now, const Sample& sample, ControlLoad& load);
   Change step_aside(Instant now, Cause cause);
   Change start_trial(Instant now);
   void on_kept_up(Instant now, ControlLoad& load);
   Change review(Instant now, const Sample& sample, Nanoseconds interval, ControlLoad& load);
+  Change check_benefit(Instant now, const Sample& sample, JointSlowdown& slowdown);
+  Change review_benefit(Instant now, const Sample& sample, const JointSlowdown& slowdown);
   Change resume();
   Change return_to_repair(Instant now);
   void back_off(Instant now);
@@ -106,6 +117,8 @@ class StepAsidePolicy {
   bool is_fast_ = false;
   std::uint8_t failures_ = 0;  // consecutive
   Instant retry_at_;
+  std::uint8_t holds_ = 0;  // consecutive times that repair has stood aside for lack of benefit
+  BenefitMonitor benefit_;
   std::optional<Aside> aside_;
 };
 

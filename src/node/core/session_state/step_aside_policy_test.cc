@@ -55,17 +55,17 @@ struct Server {
     for (Nanoseconds time{0}; time < kStep; time += kRtt) {
       const double bytes =
           (0.9 + 0.2 * rng.uniform()) * rate(transfer) * 125'000 * to_seconds(kRtt);
-      sample.ip_bytes += static_cast<std::uint64_t>(bytes);
+      sample.bulk.ip_bytes += static_cast<std::uint64_t>(bytes);
       if (!rng.chance(1 - std::pow(1 - transfer.loss, bytes / 1400))) continue;
       has_lost = true;
       ++transfer.reductions;
     }
     if (has_lost) record_loss(transfer);
-    sample.total_bytes = sample.ip_bytes;
+    sample.total_bytes = sample.bulk.ip_bytes;
     sample.rtt = kRtt;
     sample.is_managed = !is_aside;
     sample.is_repairing = now < transfer.repairing_until;
-    const StepAsidePolicy::Change change = transfer.policy.update(now, sample, load);
+    const StepAsidePolicy::Change change = transfer.policy.update(now, sample, load, slowdown);
     transfer.changes += change != StepAsidePolicy::Change::kNone;
     if (change == StepAsidePolicy::Change::kStepAside) transfer.repairing_until = now;
     if (change == StepAsidePolicy::Change::kRepair) transfer.repairing_until = now + 60s;
@@ -98,6 +98,7 @@ struct Server {
   std::vector<Transfer> transfers;
   double capacity = 300;
   ControlLoad load{};
+  JointSlowdown slowdown{};
   Instant now = Instant{} + 1h;
   Nanoseconds busy{0};
   Rng rng{Rng::Key{}};

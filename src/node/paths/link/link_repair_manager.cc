@@ -1,7 +1,6 @@
 #include "node/paths/link/link_repair_manager.h"
 
 #include <algorithm>
-#include <cmath>
 
 #include "base/timers.h"
 #include "proto/recovery/tunables.h"
@@ -12,18 +11,10 @@ namespace {
 
 using wire::FrameType;
 
-constexpr double kSegmentBytes = 1400;
-
-// TCP throughput model from Mathis et al., "The macroscopic behavior of the TCP congestion
-// avoidance algorithm", 1997.
-double tcp_rate(double loss, Nanoseconds rtt) {
-  const double seconds = std::max(std::chrono::duration<double>(rtt).count(), 1e-5);
-  return 1.22 * kSegmentBytes / (seconds * std::sqrt(loss));
-}
-
 bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
   return loss > 0 && loss <= kTunables.mode.outage_loss &&
-         tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) < kTunables.mode.tcp_rate_enough;
+         plain_tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) <
+             kTunables.mode.tcp_rate_enough;
 }
 
 // The first packets must be managed too, so until the RTT is measured, the handshake stands in.
@@ -196,15 +187,37 @@ void LinkRepairManager::check_benefit(Instant now, Session& session,
   SessionRepair& repair = *session.repair;
   StepAsidePolicy& step_aside = repair.load->step_aside;
   measure_offloaded_rate(now);
-  const StepAsidePolicy::Sample sample{
-      .ip_bytes = repair.load->ip_bytes + session.traffic->sent_bytes.load(),
-      .total_bytes = session.tx_total() + session.rx_total(),
-      .rtt = rtt.value_or(kTunables.mode.default_rtt),
-      .is_managed = session.is_managed(),
-      .is_repairing = repair.mode.has(IpMode::kLoss),
-      .last_loss = repair.last_loss,
-      .loss_reported_at = repair.loss_reported_at};
-  switch (step_aside.update(now, sample, load_)) {
+  const StepAsidePolicy::Sample sample{.total_bytes = session.tx_total() + session.rx_total(),
+                                       .rtt = rtt.value_or(kTunables.mode.default_rtt),
+                                       .is_managed = session.is_managed(),
+                                       .is_repairing = repair.mode.has(IpMode::kLoss),
+                                       .last_loss = repair.last_loss,
+                                       .loss_reported_at = repair.loss_reported_at,
+                                       .bulk = sample_bulk(now, session)};
+  apply(now, session, step_aside.update(now, sample, load_, slowdown_), rtt);
+  if (const auto limit = step_aside.rate_limit(); limit && session.link())
+    session.link()->path().limit_rate(limit->rate, limit->until);
+}
+
+BenefitMonitor::Sample LinkRepairManager::sample_bulk(Instant now, Session& session) {
+  SessionLoad& load = *session.repair->load;
+  const std::uint64_t bytes = load.ip_bytes + session.traffic->sent_bytes.load();
+  ip_bytes_ += bytes - std::min(bytes, std::exchange(load.counted_bytes, bytes).value_or(bytes));
+  const PeerLink* link = session.link();
+  // Packets for a rate-limited relay stay managed, whatever the verdict would be.
+  const bool may_step_aside = link && !session.repair->mode.has(IpMode::kHubRate);
+  return {.session = session.handle.value(),
+          .ip_bytes = bytes,
+          .node_ip_bytes = ip_bytes_,
+          .has_backlog = may_step_aside && link->has_ip_backlog(now),
+          .path = link ? link->path().stats() : congestion::PathStats()};
+}
+
+void LinkRepairManager::apply(Instant now, Session& session, StepAsidePolicy::Change change,
+                              std::optional<Nanoseconds> rtt) {
+  SessionRepair& repair = *session.repair;
+  const StepAsidePolicy& step_aside = repair.load->step_aside;
+  switch (change) {
     case StepAsidePolicy::Change::kNone: return;
     case StepAsidePolicy::Change::kStepAside: {
       IpMode mode = repair.mode;
@@ -218,7 +231,7 @@ void LinkRepairManager::check_benefit(Instant now, Session& session,
     case StepAsidePolicy::Change::kResume: break;
   }
   // The precaution diverts packets from the fast path before it has become a reason.
-  if (has_high_rtt(session, rtt)) out_.forwarding_changed(session.handle);
+  if (!rtt || has_high_rtt(session, rtt)) out_.forwarding_changed(session.handle);
 }
 
 void LinkRepairManager::measure_offloaded_rate(Instant now) {
@@ -388,6 +401,8 @@ void LinkRepairManager::handle_hello(Instant now, Session& session) {
 }
 
 void LinkRepairManager::handle_route_change(Instant now, Session& session, bool is_validated) {
+  if (SessionLoad* load = load_of(session))
+    apply(now, session, load->step_aside.on_route_change(), std::nullopt);
   if (!session.link()) return;
   if (sessions_.egresses_over_tcp(session)) set_mode(now, session, {});
   session.link()->restart(is_validated);

@@ -55,6 +55,9 @@ class LinkRepairManager : Component {
   bool can_manage(const Session& session) const;
   bool needs_precaution(const Session& session, std::optional<Nanoseconds> rtt) const;
   void check_benefit(Instant now, Session& session, std::optional<Nanoseconds> rtt);
+  BenefitMonitor::Sample sample_bulk(Instant now, Session& session);
+  void apply(Instant now, Session& session, StepAsidePolicy::Change change,
+             std::optional<Nanoseconds> rtt);
   void measure_offloaded_rate(Instant now);
   void check_saturation(Instant now, Session& session, std::optional<Nanoseconds> rtt);
   void handle_loss_report(Instant now, Session& session, wire::LossReport report,
@@ -69,6 +72,8 @@ class LinkRepairManager : Component {
   std::uint32_t socket_drops_ = 0;
   Instant overflow_at_;
   ControlLoad load_;
+  JointSlowdown slowdown_;
+  std::uint64_t ip_bytes_ = 0;  // sent by all sessions with a load, up to their last samples
   Instant offloaded_rate_at_;
 };
 

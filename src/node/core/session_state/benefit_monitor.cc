@@ -1,0 +1,116 @@
+#include "node/core/session_state/benefit_monitor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proto/recovery/tunables.h"
+
+namespace ginnel::node {
+namespace {
+
+constexpr auto kBenefit = kTunables.benefit;
+
+}  // namespace
+
+bool BenefitMonitor::update_managed(Instant now, const Sample& sample, JointSlowdown& slowdown) {
+  const Instant previous = counters_ ? counters_->at : now;
+  const TrafficPeriod step = advance(now, sample);
+  // Samples are taken when packets arrive, so a gap is an outage or the end of a transfer.
+  if (now == previous || now - previous > kBenefit.gap_max) {
+    restart();
+    return false;
+  }
+  if (participation_) return continue_slowdown(previous, now, step, slowdown);
+  const bool is_warming_up = phase_ == Phase::kWarmUp;
+  if (is_warming_up && current_.seconds <= 0 && !sample.has_backlog) return false;
+  current_.add(step);
+  const Nanoseconds length = is_warming_up ? kBenefit.warm_up : kBenefit.period;
+  if (current_.seconds >= to_seconds(length) && finish_period(sample.path.base_rtt)) return true;
+
+  const bool is_losing = last_.loss() >= kTunables.redundancy.loss_min;
+  if (phase_ == Phase::kWarmUp || !is_losing) return false;
+  slowdown.nominate(now, sample.session, last_.rtt());
+  // A session that is about to step aside anyway needs no test.
+  if (phase_ == Phase::kMeasured && unpaid_periods_ == 0) slowdown.start_if_due(now);
+  if (slowdown.is_joinable(now)) participation_ = Participation{.end = slowdown.end()};
+  return false;
+}
+
+// The warm-up has the overshoot of Startup, and is not judged.
+bool BenefitMonitor::finish_period(Nanoseconds base_rtt) {
+  if (!current_.is_bulk()) {
+    restart();
+    return false;
+  }
+  last_ = std::exchange(current_, {});
+  phase_ = phase_ == Phase::kWarmUp ? Phase::kFirstPeriod : Phase::kMeasured;
+  if (phase_ == Phase::kFirstPeriod) return false;
+  unpaid_periods_ = repair_pays(last_, base_rtt) ? 0 : unpaid_periods_ + 1;
+  return unpaid_periods_ >= kBenefit.unpaid_periods;
+}
+
+bool BenefitMonitor::continue_slowdown(Instant from, Instant now, const TrafficPeriod& step,
+                                       JointSlowdown& slowdown) {
+  if (slowdown.covers(from, now)) {
+    const JointSlowdown::Losses losses{
+        .packets = step.packets, .lost = step.lost, .expected = step.packets * last_.loss()};
+    participation_->losses.add(losses);
+    slowdown.add(losses);
+  }
+  if (now <= participation_->end) return false;
+  // A path can have both kinds of loss, and the part that has stayed may still be worth repairing.
+  const bool is_congested = slowdown.has_loss_vanished() &&
+                            !last_.beats_plain_tcp(slowdown.remaining_loss(participation_->losses));
+  restart();
+  was_congested_ = is_congested;
+  return is_congested;
+}
+
+BenefitMonitor::Outcome BenefitMonitor::update_unmanaged(Instant now, const Sample& sample) {
+  current_.add(advance(now, sample));
+  if (current_.seconds < to_seconds(kBenefit.unmanaged_period)) return Outcome::kKeptUp;
+  const TrafficPeriod period = std::exchange(current_, {});
+  const double kept_ratio = was_congested_ ? kBenefit.congested_kept_ratio : kBenefit.kept_ratio;
+  if (period.goodput() >= kept_ratio * last_.goodput()) return Outcome::kKeptUp;
+  // The shares of TCP connections at one bottleneck vary widely, but their sum does not.
+  if (period.node_goodput() < kept_ratio * last_.node_goodput()) return Outcome::kSlowed;
+  // On a busy node, one session's collapse barely shows in that sum.
+  const double deficit = last_.goodput() - period.goodput();
+  const double taken = deficit - (last_.node_goodput() - period.node_goodput());
+  const bool has_collapsed = period.goodput() < kBenefit.collapsed_ratio * last_.goodput();
+  return has_collapsed && taken < kBenefit.taken_ratio * deficit ? Outcome::kSlowed
+                                                                 : Outcome::kDisplaced;
+}
+
+std::optional<BenefitMonitor::RateLimit> BenefitMonitor::rate_limit() const {
+  if (!participation_) return std::nullopt;
+  return RateLimit{.rate = kTunables.slowdown.rate_ratio * last_.goodput(),
+                   .until = participation_->end};
+}
+
+// The path's counters start again with a new link, and a spurious loss is taken back.
+TrafficPeriod BenefitMonitor::advance(Instant now, const Sample& sample) {
+  const Counters current{now, sample.ip_bytes, sample.node_ip_bytes, sample.path.packets_sent,
+                         sample.path.packets_lost};
+  const Counters before = std::exchange(counters_, current).value_or(current);
+  const auto growth = [](std::uint64_t from, std::uint64_t to) {
+    return static_cast<double>(to - std::min(from, to));
+  };
+  const double seconds = to_seconds(now - before.at);
+  return {.seconds = seconds,
+          .backlog_seconds = sample.has_backlog ? seconds : 0,
+          .bytes = growth(before.ip_bytes, current.ip_bytes),
+          .node_bytes = growth(before.node_ip_bytes, current.node_ip_bytes),
+          .packets = growth(before.packets, current.packets),
+          .lost = growth(before.lost, current.lost),
+          .rtt_integral = seconds * to_seconds(sample.path.smoothed_rtt)};
+}
+
+void BenefitMonitor::restart() {
+  current_ = {};
+  phase_ = Phase::kWarmUp;
+  unpaid_periods_ = 0;
+  participation_.reset();
+}
+
+}  // namespace ginnel::node

@@ -1,0 +1,53 @@
+#include "node/core/session_state/joint_slowdown.h"
+
+#include <algorithm>
+
+#include "proto/recovery/tunables.h"
+
+namespace ginnel::node {
+namespace {
+
+constexpr auto kSlowdown = kTunables.slowdown;
+// Each session takes its samples at other times, so one interval might miss it.
+constexpr Nanoseconds kTwoSamples = 2 * kTunables.meter.sample_interval;
+
+}  // namespace
+
+void JointSlowdown::nominate(Instant now, std::uint64_t session, Nanoseconds rtt) {
+  if (session != latest_.session) other_ = latest_;
+  latest_ = {.session = session, .until = now + kTwoSamples, .rtt = rtt};
+}
+
+bool JointSlowdown::has_nominee(Instant now) const { return now < latest_.until; }
+
+void JointSlowdown::start_if_due(Instant now) {
+  if (now >= other_.until) return;
+  // A session that misses a slowdown can spoil it, so the first verdicts are soon checked again. So
+  // is pure congestion, after which such a session has the bottleneck to itself.
+  const bool was_congested =
+      has_loss_vanished() && remaining_loss({}) < kTunables.redundancy.loss_min;
+  const bool is_first = end_ == Instant{} || now > end_ + 2 * kSlowdown.spacings.back();
+  if (was_congested) repeats_ = 0;
+  if (!is_first && now < end_ + kSlowdown.spacings[repeats_]) return;
+  repeats_ = is_first || was_congested ? 0 : std::min(repeats_ + 1, kSlowdown.spacings.size() - 1);
+  // Losses from before the last session has joined are still detected for about two round trips.
+  const Nanoseconds rtt = std::min(std::max(latest_.rtt, other_.rtt), kSlowdown.rtt_max);
+  joinable_until_ = now + kTwoSamples;
+  settled_at_ = now + kTunables.meter.sample_interval + 2 * rtt;
+  end_ = settled_at_ + kSlowdown.duration;
+  pooled_ = {};
+}
+
+bool JointSlowdown::has_loss_vanished() const {
+  return pooled_.expected >= kSlowdown.expected_min &&
+         pooled_.lost <= pooled_.expected * kSlowdown.vanished_ratio;
+}
+
+// One session loses too few packets for a rate, so they pool their counts. But they may have
+// different paths, so a session that has lost several packets also goes by its own.
+double JointSlowdown::remaining_loss(const Losses& own) const {
+  const double pooled = pooled_.lost / std::max(pooled_.packets, 1.);
+  return own.lost > 1 ? std::max(pooled, own.lost / std::max(own.packets, 1.)) : pooled;
+}
+
+}  // namespace ginnel::node
