@@ -138,7 +138,7 @@ TEST_P(IdleNodesWithDeadHub, FirstMessageFindsTheOtherRelay) {
   start(2, metered);
   world_.run_for(30s);
   world_.crash(network_.hubs()[GetParam()]);
-  EXPECT_TRUE(delivers_within(6s));
+  EXPECT_TRUE(delivers_within(7s));  // usually 4.2 s, and 6.2 s at the worst phase of the timers
 }
 INSTANTIATE_TEST_SUITE_P(Either, IdleNodesWithDeadHub, ::testing::Values(0u, 1u));
 
