@@ -255,6 +255,23 @@ func TestOutboxOutlivesItsHandleAndKeepsDeadLetters(t *testing.T) {
 	outbox.Close()
 }
 
+func TestFailedSendStoresNothingUnlessItsOutcomeIsUnknown(t *testing.T) {
+	ctx, _, client := pair(t)
+	outbox := must(client.OpenOutbox(ctx, nil))
+	var possible atomic.Int32
+	inParallel(200, func(int) {
+		pending, cancel := context.WithCancel(ctx)
+		time.AfterFunc(time.Duration(rand.Intn(2000))*time.Microsecond, cancel)
+		if _, err := outbox.Send(pending, "server", "jobs", nil, nil); err == nil || errors.Is(err, ginnel.ErrOutcomeUnknown) {
+			possible.Add(1)
+		}
+	})
+	must(outbox.Send(ctx, "server", "jobs", nil, nil)) // is committed after the others
+	if stored := outbox.Pending() - 1; stored > int(possible.Load()) {
+		t.Error(stored, "stored, but at most", possible.Load(), "reported")
+	}
+}
+
 func BenchmarkWhoIs(b *testing.B) {
 	ctx := context.Background()
 	node := must(ginnel.Create(ctx, ginnel.Options{Name: "hub", Dir: b.TempDir() + "/node", Listen: "127.0.0.1:0"}))

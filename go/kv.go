@@ -12,9 +12,9 @@ import (
 // KV is the network's linearizable and durable key-value store. A key is 1 to 512 bytes of UTF-8
 // without control characters, and a value has up to 128 KiB.
 //
-// A call retries until its context ends, and never applies a write twice. At the deadline, it fails
-// with ErrUnavailable. A failed write has no effect, unless it was canceled or its error is
-// ErrOutcomeUnknown.
+// A call retries until its context ends, and never applies a write twice. It then fails with
+// ErrUnavailable, ErrTimeout or ErrCanceled. A write that may have an effect nevertheless, even at a
+// later time, always fails with ErrOutcomeUnknown instead.
 type KV struct{ node *Node }
 
 // KV returns the store, which needs no closing.

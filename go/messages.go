@@ -85,7 +85,8 @@ func (n *Node) Publish(ctx context.Context, channel string, data []byte, options
 }
 
 // SendAcked sends a message and waits until a handler has returned nil for it. It returns the Id of
-// that handler's node. After ErrTimeout or ErrUnreachable, the message may have been handled.
+// that handler's node. After ErrTimeout, ErrCanceled or ErrUnreachable, the message may have been
+// handled.
 func (n *Node) SendAcked(ctx context.Context, peer, channel string, data []byte, options *SendOptions) (reached string, err error) {
 	take := func(result *C.ginnel_result) { reached = C.GoString(*result.reached) }
 	err = n.send(ctx, peer, channel, options, func(o *outgoing) error {

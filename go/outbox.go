@@ -5,6 +5,7 @@ import "C"
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 	"unsafe"
@@ -122,6 +123,19 @@ func (o *Outbox) call(ctx context.Context, a *arguments, take func(*C.ginnel_res
 	return await(ctx, future, take)
 }
 
+// change is like call, for a call that goes on after ctx has ended.
+func (o *Outbox) change(ctx context.Context, a *arguments, take func(*C.ginnel_result), start func(*C.ginnel_outbox) *C.ginnel_future) error {
+	hasStarted := false
+	err := o.call(ctx, a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
+		hasStarted = true
+		return start(outbox)
+	})
+	if hasStarted && (errors.Is(err, ErrTimeout) || errors.Is(err, ErrCanceled)) {
+		return &Error{Code: ErrOutcomeUnknown, Text: "the outbox may or may not have been changed: " + err.(*Error).Text}
+	}
+	return err
+}
+
 // OutboxSendOptions configures Outbox.Send.
 type OutboxSendOptions struct {
 	ID      string        // up to 64 bytes; default: a random one
@@ -129,9 +143,11 @@ type OutboxSendOptions struct {
 	Headers map[string]string
 }
 
-// Send stores a message, and returns its ID once it is on disk. Concurrent calls share a commit. A
-// canceled call may still store the message. It fails with ErrLimit if the outbox is full, and with
-// ErrFile if the disk is full or has failed.
+// Send stores a message, and returns its ID once it is on disk. Concurrent calls share a commit. It
+// fails with ErrLimit if the outbox is full, and with ErrFile if the disk is full or has failed.
+//
+// If ctx ends during the call, it fails with ErrOutcomeUnknown, and may still store the message. Set
+// an ID if you repeat it, so that the receiver can recognize a duplicate.
 func (o *Outbox) Send(ctx context.Context, peer, channel string, data []byte, options *OutboxSendOptions) (id string, err error) {
 	chosen := orDefault(options)
 	var a arguments
@@ -143,7 +159,7 @@ func (o *Outbox) Send(ctx context.Context, peer, channel string, data []byte, op
 		headers: a.pairs(chosen.Headers),
 	}
 	take := func(result *C.ginnel_result) { id = C.GoString(result.text) }
-	err = o.call(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
+	err = o.change(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
 		return C.ginnel_outbox_send(outbox, to, on, unsafe.Pointer(&nonEmpty(data)[0]), C.size_t(len(data)), &converted)
 	})
 	return id, err
@@ -187,22 +203,24 @@ func (o *Outbox) DeadLetters(ctx context.Context, limit uint) (letters []StoredM
 }
 
 // RetryDeadLetter sends the dead letters with this ID again, without a TTL, and returns their number.
+// As with Send, the error may be ErrOutcomeUnknown.
 func (o *Outbox) RetryDeadLetter(ctx context.Context, id string) (count int, err error) {
 	var a arguments
 	converted := a.text(id)
 	take := func(result *C.ginnel_result) { count = int(result.count) }
-	err = o.call(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
+	err = o.change(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
 		return C.ginnel_outbox_retry_dead_letter(outbox, converted)
 	})
 	return count, err
 }
 
 // RemoveDeadLetter deletes the dead letters with this ID, and returns their number.
+// As with Send, the error may be ErrOutcomeUnknown.
 func (o *Outbox) RemoveDeadLetter(ctx context.Context, id string) (count int, err error) {
 	var a arguments
 	converted := a.text(id)
 	take := func(result *C.ginnel_result) { count = int(result.count) }
-	err = o.call(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
+	err = o.change(ctx, &a, take, func(outbox *C.ginnel_outbox) *C.ginnel_future {
 		return C.ginnel_outbox_remove_dead_letter(outbox, converted)
 	})
 	return count, err

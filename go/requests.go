@@ -13,8 +13,8 @@ import (
 // Request sends a request and waits for the reply, whose From is the node that was reached. A
 // handler gets the request at most once, and its context ends with ctx.
 //
-// After ErrNotServed, ErrRefused or ErrDenied, no handler has acted on it. After ErrTimeout or
-// ErrUnreachable, one may have. ErrReplyFailed is the handler's error.
+// After ErrNotServed, ErrRefused or ErrDenied, no handler has acted on it. After ErrTimeout,
+// ErrCanceled or ErrUnreachable, one may have. ErrReplyFailed is the handler's error.
 func (n *Node) Request(ctx context.Context, peer, channel string, data []byte, options *SendOptions) (reply Message, err error) {
 	take := func(result *C.ginnel_result) { reply = fromMessage(result.reply) }
 	err = n.send(ctx, peer, channel, options, func(o *outgoing) error {

@@ -28,7 +28,7 @@ def environment(artifact, build_dir, tmp_path_factory):
 def test_package(environment, shared_hub):
     assert subprocess.check_output(["gofmt", "-l", PACKAGE], text=True) == ""
     subprocess.run(["go", "test", "-count=1", "-timeout=5m"], cwd=PACKAGE, check=True,
-                   env=environment | {"GINNEL_TEST_HUB": str(shared_hub.dir)})
+                   env=environment | {"GINNEL_TEST_HUB": str(shared_hub.dir), "GINNEL_TEST_PROGRAM": str(shared_hub.program)})
 
 
 def test_every_error_has_a_constant():
