@@ -118,20 +118,45 @@ func TestConditionalWrites(t *testing.T) {
 	kv := client.KV()
 	_, err := kv.Get(ctx, "a/1")
 	expectError(t, err, ginnel.ErrUnknownKey)
-	create := &ginnel.WriteOptions{ExpectAbsent: true, RequestID: must(kv.NewRequestID(ctx))}
+	create := &ginnel.WriteOptions{ExpectedRevision: new(uint64), RequestID: must(kv.NewRequestID(ctx))}
 	revision := must(kv.Put(ctx, "a/1", []byte("x"), create))
 	if repeated := must(kv.Put(ctx, "a/1", []byte("x"), create)); repeated != revision {
 		t.Error(repeated, revision)
 	}
-	_, err = kv.Put(ctx, "a/1", nil, &ginnel.WriteOptions{ExpectAbsent: true})
+	_, err = kv.Put(ctx, "a/1", nil, &ginnel.WriteOptions{ExpectedRevision: new(uint64)})
 	expectError(t, err, ginnel.ErrConflict)
-	_, err = kv.Delete(ctx, "a/1", &ginnel.WriteOptions{ExpectedRevision: revision + 1})
+	other := revision + 1
+	_, err = kv.Delete(ctx, "a/1", &ginnel.WriteOptions{ExpectedRevision: &other})
 	expectError(t, err, ginnel.ErrConflict)
 	must(kv.Put(ctx, "a/2", []byte("y"), nil))
 	last := must(kv.Put(context.Background(), "a/3", nil, nil))
 	entries, at, err := kv.List(ctx, "a/", &ginnel.ListOptions{After: "a/1", Limit: 1})
 	if err != nil || len(entries) != 1 || string(entries[0].Value) != "y" || at < last {
 		t.Error(entries, at, err)
+	}
+}
+
+func TestReadModifyWriteLosesNoUpdateOfAnAbsentKey(t *testing.T) {
+	const writers = 8
+	ctx, _, client := pair(t)
+	kv := client.KV()
+	var firstReads sync.WaitGroup
+	firstReads.Add(writers)
+	inParallel(writers, func(int) {
+		entry, _ := kv.Get(ctx, "counter")
+		firstReads.Done()
+		firstReads.Wait()
+		for {
+			_, err := kv.Put(ctx, "counter", append(entry.Value, 'x'), &ginnel.WriteOptions{ExpectedRevision: &entry.Revision})
+			if !errors.Is(err, ginnel.ErrConflict) {
+				check(err)
+				return
+			}
+			entry = must(kv.Get(ctx, "counter"))
+		}
+	})
+	if count := len(must(kv.Get(ctx, "counter")).Value); count != writers {
+		t.Error(count)
 	}
 }
 

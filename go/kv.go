@@ -36,10 +36,9 @@ type ListOptions struct {
 
 // WriteOptions configures Put and Delete.
 type WriteOptions struct {
-	// Unless it is 0, the write fails with ErrConflict if the key has another revision.
-	ExpectedRevision uint64
-	// The write fails with ErrConflict if the key exists.
-	ExpectAbsent bool
+	// Unless it is nil, the write fails with ErrConflict if the key has another revision. An absent
+	// key has revision 0, as in the Entry that Get returns for it.
+	ExpectedRevision *uint64
 	// From Lock.Fence. The write fails with ErrFenced if a newer token has written or deleted the key.
 	Fence uint64
 	// From NewRequestID. Repeating a write with the same id returns the first result.
@@ -103,14 +102,11 @@ func (kv KV) Delete(ctx context.Context, key string, options *WriteOptions) (rev
 }
 
 func (kv KV) write(ctx context.Context, key string, options WriteOptions, start func(*C.ginnel_node, *C.char, *C.ginnel_kv_write_options) *C.ginnel_future) (revision uint64, err error) {
-	if options.ExpectAbsent && options.ExpectedRevision != 0 {
-		return 0, &Error{Code: ErrUsage, Text: "a key cannot both be absent and have a revision"}
-	}
 	var a arguments
 	converted := C.ginnel_kv_write_options{
 		size:              C.sizeof_ginnel_kv_write_options,
-		conditional:       flag(options.ExpectAbsent),
-		expected_revision: C.uint64_t(options.ExpectedRevision),
+		conditional:       flag(options.ExpectedRevision != nil),
+		expected_revision: C.uint64_t(orDefault(options.ExpectedRevision)),
 		fence:             C.uint64_t(options.Fence),
 		request_id:        a.text(options.RequestID),
 		timeout_ms:        timeout(ctx),
