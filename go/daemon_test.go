@@ -73,3 +73,25 @@ func TestInterruptedWriteHasAnUnknownOutcome(t *testing.T) {
 	_, err = kv.Put(canceled, "key", nil, nil)
 	expectError(t, err, context.Canceled) // it has not started
 }
+
+func TestRestartOfTheDaemonMakesNoMemberLeave(t *testing.T) {
+	ctx, hub, node := attachToDaemon(t)
+	member := join(ctx, t, node, "member")
+	events := must(node.WatchMembers(ctx))
+	await := func(isAlive bool) {
+		for event := range events {
+			if event.State == ginnel.Left {
+				t.Fatal("the daemon has not seen anyone leave: ", event)
+			}
+			if event.Name == "member" && (event.State == ginnel.Alive) == isAlive {
+				return
+			}
+		}
+		t.Fatal("the member's state was not reported; alive: ", isAlive)
+	}
+	await(true)
+	hub.kill()
+	member.Close()
+	hub.start()
+	await(false)
+}

@@ -18,7 +18,10 @@ const (
 	Alive   MemberState = "alive"
 	Suspect MemberState = "suspect" // it has not answered a probe
 	Failed  MemberState = "failed"
-	Left    MemberState = "left" // it has shut down, or is no longer listed
+	Left    MemberState = "left" // it has shut down
+	// Only from WatchMembers: the node no longer lists a member that was Alive or Suspect. It may still
+	// be running, as when a restarted daemon has not heard of it yet.
+	Unlisted MemberState = "unlisted"
 )
 
 // Member is an entry of the gossip member list.
@@ -47,6 +50,9 @@ const (
 	membersRetryDelay = time.Second
 )
 
+// A restarted daemon has no event for what it has missed, so the list is read at least this often.
+const membersRefresh = 5 * time.Second
+
 // WatchMembers first yields each of Members, and then each member that joins or changes. A state that
 // lasts only briefly, or while the channel is not read, may be skipped, but the latest never is.
 // The channel is closed when ctx ends or the node closes.
@@ -71,7 +77,10 @@ func (n *Node) WatchMembers(ctx context.Context) (<-chan Member, error) {
 		defer close(out)
 		defer s.Close()
 		known := map[string]Member{}
+		refresh := time.AfterFunc(membersRefresh, func() { signal(nil) })
+		defer refresh.Stop()
 		for signal(nil); receive(ctx, n, changed); {
+			refresh.Reset(membersRefresh)
 			pause := membersInterval
 			if members, err := n.Members(ctx); err != nil {
 				signal(nil)
@@ -111,8 +120,8 @@ func updateMembers(known map[string]Member, current []Member) (changed []Member)
 			continue
 		}
 		delete(known, name)
-		if member.State != Left {
-			member.State = Left
+		if member.State == Alive || member.State == Suspect {
+			member.State = Unlisted
 			changed = append(changed, member)
 		}
 	}
