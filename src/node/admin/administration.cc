@@ -242,7 +242,10 @@ Result<void, Error> Administration::raise_level(Instant now) {
   if (!config_.hub && std::ranges::none_of(sessions_.hubs(), is_upgraded))
     return Fail(Error{Errc::kVersion, "cannot raise the network level: no upgraded hub is online",
                       "upgrade the hubs first"});
-  if (auto bound = bind_hubs(now); !bound) return Fail(bound.error());
+  // From level 2 on, a hub without a binding is excluded, and only readmit() may change that.
+  if (!authority_.requires_bound_hubs()) {
+    if (auto bound = bind_hubs(now); !bound) return Fail(bound.error());
+  }
   return sign(now, records::NetworkLevel());
 }
 

@@ -166,9 +166,13 @@ TEST_F(UnboundHubTest, HubThatTheRaiseMissedIsExcludedUntilReadmitted) {
   ASSERT_TRUE(admin().bind_hubs(now()));
   ASSERT_TRUE(add("hub-d", late));
   ASSERT_TRUE(reaches("hub-d", "db"));
-  ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{}));
+  ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{2}));
   wait(2s);
   EXPECT_FALSE(reaches("hub-d", "db"));
+  ASSERT_TRUE(admin().raise_level(now()));
+  wait(90s);
+  ASSERT_EQ(at("db").authority().level(), records::kNewestLevel);
+  EXPECT_FALSE(reaches("hub-d", "db")) << "a later raise has readmitted it";
   EXPECT_FALSE(add("hub-e", unused));
   ASSERT_TRUE(admin().readmit(now(), "hub-d"));
   wait(90s);
