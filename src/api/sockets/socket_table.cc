@@ -404,14 +404,15 @@ Result<PeerIdentity, Error> Node::whois(std::string_view remote_address) {
   if (address.starts_with(kScheme)) address.remove_prefix(kScheme.size());
   const auto endpoint = Endpoint::parse(address);
   const auto ip = endpoint ? endpoint->address : Address::parse(address);
+  if (!impl_ || impl_->executor()->is_muted()) return Fail(api::node_closed_error());
   std::optional<PeerIdentity> found;
-  // A server may ask for each request, so this does not wait for the I/O thread.
-  if (ip && impl_ && !impl_->executor()->is_muted()) found = impl_->client().caller_at(ip->text());
-  if (found) return *std::move(found);
-  const auto look_up = [&](SocketTable& table) {
-    found = ip ? impl_->client().caller_at(ip->text()) : table.identity(address);
-  };
-  if (!SocketTable::with(impl_.get(), look_up)) return Fail(api::node_closed_error());
+  const auto look_up = [&](SocketTable& table) { found = table.identity(address); };
+  if (ip) {
+    // A server may ask for each request, so this does not wait for the I/O thread.
+    found = impl_->client().caller_at(ip->text());
+  } else if (!SocketTable::with(impl_.get(), look_up)) {
+    return Fail(api::node_closed_error());
+  }
   if (found) return *std::move(found);
   return Fail(api::not_a_peer_error());
 }
