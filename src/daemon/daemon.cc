@@ -460,6 +460,7 @@ void Daemon::handle(const node::Event& event) {
     } else if (const auto* hub = std::get_if<node::HubChanged>(&event)) {
       emit_hub_event(*hub);
       if (routes_) routes_->update();  // what bypasses the tunnel depends on the hubs
+      if (!node().dns().service_tags().empty()) names_changed();  // and so do a service's members
     } else if (std::holds_alternative<node::HubNamesChanged>(event)) {
       names_changed();
     } else if (std::holds_alternative<node::RoutesChanged>(event)) {

@@ -6,6 +6,7 @@
 #include "node/routing/lookups.h"
 #include "node/testing/administered_network.h"
 #include "proto/acl/testing/rules.h"
+#include "proto/wire/port_stream.h"
 
 namespace ginnel::node {
 namespace {
@@ -40,9 +41,9 @@ class ServiceNames : public AdministeredNetwork {
     if (acks.back().error) return Fail(*acks.back().error);
     return acks.back().peer;
   }
-  Result<Id, Error> open_to(const std::string& peer) {
+  Result<Id, Error> open_to(const std::string& peer, const std::string& channel = "work") {
     std::optional<Result<StreamId, Error>> opened;
-    at("admin").streams().open(now(), ++last_call_, peer, "work", 10s);
+    at("admin").streams().open(now(), ++last_call_, peer, channel, 10s);
     wire_.run(20s, [&] {
       for (const auto& [label, machine] : machines_) {
         for (const Event& event : std::exchange(machine->events, {})) {
@@ -55,6 +56,11 @@ class ServiceNames : public AdministeredNetwork {
     });
     if (!opened.value()) return Fail(opened->error());
     return (*opened)->peer;
+  }
+  std::set<Id> members_at(const std::string& label) {
+    std::set<Id> out;
+    for (const PeerRecord* member : at(label).service_members("role=api")) out.insert(member->id);
+    return out;
   }
 
  private:
@@ -116,6 +122,54 @@ TEST_F(ServiceNames, LargeNetworkWatchesTheMembersWithoutAQuery) {
   add_server("other", "web");
   EXPECT_EQ(at("client").service_members("role=api").size(), 1u);
   EXPECT_FALSE(at("client").directory().find(id_of("other")));
+}
+
+TEST_F(ServiceNames, HungHubDelaysALookupOnlyIfNoMemberIsKnown) {
+  watch_limit_ = 0;
+  ASSERT_TRUE(add("client", invite()));
+  ASSERT_TRUE(define("role=old"));
+  add_server("one", "api");
+  ASSERT_TRUE(reaches("client", "one"));
+  stop("hub-c");
+  ASSERT_TRUE(define("role=api"));
+  ASSERT_EQ(members_at("client"), std::set{id_of("one")});
+  EXPECT_FALSE(at("client").lookups().start(now(), {{"api"}}));
+  ASSERT_TRUE(define("role=web"));
+  EXPECT_TRUE(at("client").lookups().start(now(), {{"api"}}));
+}
+
+TEST_F(ServiceNames, MemberListsOfflineOnesOnlyWhileTheHubsAreDown) {
+  ASSERT_TRUE(define("role=api"));
+  add_server("one", "api");
+  add_server("two", "api");
+  ASSERT_TRUE(reaches("one", "two"));
+  const auto hubs = {"hub", "hub-b", "hub-c"};
+  for (const char* hub : hubs) stop(hub);
+  wait(2min);
+  EXPECT_EQ(members_at("one"), (std::set{id_of("one"), id_of("two")}));
+  stop("two");
+  for (const char* hub : hubs) restart(hub);
+  wait(2min);
+  EXPECT_EQ(members_at("one"), std::set{id_of("one")});
+}
+
+TEST_F(ServiceNames, HostThatIsGoneIsNoCandidateAndItsAddressesComeLast) {
+  ASSERT_TRUE(define("role=api"));
+  for (const char* label : {"one", "two", "three"}) add_server(label, "api");
+  auto& selector = const_cast<Subscriptions&>(at("admin").subscriptions()).selector();
+  const auto kill = [&](const std::string& label) {
+    stop(label);
+    wait(1s);
+    selector.set_liveness(now(), id_of(label), Liveness::kGone);
+  };
+  kill("one");
+  for (int turn = 0; turn < 3; ++turn) {
+    EXPECT_EQ(at("admin").streams().service_addresses(now(), "role=api").at(2),
+              at("one").self().addresses.front());
+  }
+  kill("two");
+  kill("three");
+  EXPECT_EQ(open_to("api", wire::port_channel(80)).error().code, Errc::kNotServed);
 }
 
 // With odd seeds, the network counts as large, so that nodes learn of each other on demand.

@@ -173,7 +173,8 @@ std::optional<Id> Streams::best_listener(Instant now, const PendingOpen& pending
   const KcpStreamKey key{KcpStreamKind::kStream, pending.channel};
   auto candidates = subscriptions_.candidates(now, pending.peer_text, key);
   const auto is_excluded = [&](const auto& node) {
-    return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id);
+    return node.id == self_.id || node.has_clock_conflict || search.rejected_by.contains(node.id) ||
+           subscriptions_.assess(now, node).liveness == Liveness::kGone;
   };
   std::erase_if(candidates, is_excluded);
   if (candidates.empty()) candidates = service_hosts(pending);

@@ -29,6 +29,9 @@ std::vector<Address> Streams::service_addresses(Instant now, std::string_view ta
   const Id best = subscriptions_.choose(now, {KcpStreamKind::kStream, std::string(tag)}, nodes,
                                         [](Selector<Id>::Candidate&) {});
   std::rotate(members.begin(), std::ranges::find(members, best, &PeerRecord::id), members.end());
+  std::stable_partition(members.begin(), members.end(), [&](const PeerRecord* member) {
+    return subscriptions_.assess(now, {member->id}).liveness != Liveness::kGone;
+  });
   std::vector<Address> out;
   for (const PeerRecord* member : members)
     out.insert(out.end(), member->addresses.begin(), member->addresses.end());

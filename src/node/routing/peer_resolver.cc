@@ -66,7 +66,8 @@ std::vector<Id> PeerResolver::find_tagged(std::string_view tag, bool is_online) 
   return out;
 }
 
-// While the hubs are down, no member is listed as online, but direct paths still work.
+// While the hubs are down, no member is listed as online, but direct paths still work. This node
+// always counts as online, so its own tag says nothing about that.
 std::vector<const PeerRecord*> PeerResolver::service_members(std::string_view tag) const {
   std::vector<const PeerRecord*> out;
   for (const bool is_online : {true, false}) {
@@ -77,8 +78,9 @@ std::vector<const PeerRecord*> PeerResolver::service_members(std::string_view ta
         out.push_back(&directory_.find(id)->record);
       }
     }
-    if (!out.empty()) break;
+    if (!out.empty() && (config_.hub || !hub_client_.is_lost())) break;
   }
+  out.resize(std::min(out.size(), kServiceMembersMax));
   return out;
 }
 
@@ -99,8 +101,12 @@ bool PeerResolver::look_up(const Address& address) const {
 }
 
 bool PeerResolver::look_up(std::string_view peer) const {
-  if (const std::string_view tag = service_tag(peer); !tag.empty())
-    return directory_service_->look_up(directory::tag_key(std::string(tag)));
+  if (const std::string_view tag = service_tag(peer); !tag.empty()) {
+    // A hub that hangs never answers, and any live member will do until it has.
+    const auto is_valid = [&](const Id& id) { return id == self_.id || admission_.verify(id); };
+    return directory_service_->look_up(directory::tag_key(std::string(tag))) &&
+           std::ranges::none_of(find_tagged(tag, /*is_online=*/true), is_valid);
+  }
   if (peer.starts_with('@') || is_unresolvable(peer)) return false;
   const PeerSpec spec = PeerSpec::parse(peer, config_.network_name);
   if (spec.address) return look_up(*spec.address);
