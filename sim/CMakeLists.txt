@@ -27,6 +27,9 @@ ginnel_module(sim_nodes NODE
 ginnel_test(sim_overload_test NODE SOURCES scale/overload_test.cc
   DEPS ginnel::sim_nodes ginnel_crypto_memo)
 
+ginnel_test(sim_hostile_producer_test NODE SOURCES scenarios/hostile_producer_test.cc
+  DEPS ginnel::sim_nodes ginnel_broker ginnel_crypto_memo)
+
 # The public simulator (include/ginnel/sim.h), for testing applications.
 add_library(ginnel_sim STATIC library/network.cc library/world_driver.cc)
 add_library(ginnel::sim ALIAS ginnel_sim)

@@ -83,8 +83,18 @@ bool Distributor::has_job(const node::Flow& flow, std::uint64_t label) const {
 }
 
 // An outbox that has restarted, or was cut off, repeats the jobs whose results it lacks. Returns
-// true if the attempt has got the earlier result, or has taken the place of the earlier parcel.
+// true if the attempt has got the earlier result, has taken the place of the earlier parcel, or was
+// rejected.
 bool Distributor::adopt_job(Instant now, const node::IncomingParcel& attempt) {
+  // A flow's deliveries are grouped by parcel ID, and so are the responses. Only a faulty producer
+  // repeats an ID, and it must not make two messages share one.
+  if (const auto flow = job_flows_.find(attempt.flow); flow != job_flows_.end()) {
+    const auto held = flow->second.jobs.lower_bound({attempt.id, 0});
+    if (held != flow->second.jobs.end() && held->first.first == attempt.id) {
+      core_.receiver().reject(attempt, NackCode::kAborted);
+      return true;
+    }
+  }
   if (const JobLedger::Record* record = ledger_.find(attempt); record && record->is_handled) {
     note_attempt(now, attempt);
     core_.receiver().acknowledge(attempt);
@@ -94,7 +104,6 @@ bool Distributor::adopt_job(Instant now, const node::IncomingParcel& attempt) {
   if (!open || open->parcel.durable.id != attempt.durable.id) return false;
   node::IncomingParcel& job = open->parcel;
   auto& jobs = note_attempt(now, attempt).jobs;
-  if (job.id == attempt.id) return true;  // only a faulty producer repeats an ID
   // If the producer's node still waits for the earlier parcel, that occupies its credit.
   core_.receiver().reject(job, NackCode::kAborted);
   for (auto it = jobs.lower_bound({job.id, 0}); it != jobs.end() && it->first.first == job.id;) {

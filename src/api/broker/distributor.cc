@@ -242,6 +242,9 @@ void Distributor::resume(Instant now, const node::Flow& flow) {
 
 void Distributor::distribute(Instant now, node::IncomingParcel parcel,
                              const Subscribers& subscribers) {
+  // The format lets a request claim to be durable, but adoption would change the ID by which
+  // `requests_` knows it.
+  if (parcel.is_request()) parcel.durable = {};
   if (parcel.durable && adopt_job(now, parcel)) return;
   const auto& [consumers, observers] = subscribers;
   const bool is_published = parcel.is_transient && !parcel.is_call();
