@@ -317,13 +317,12 @@ TEST_F(DurableJobs, RetryThatWaitsForABusyWorkerBlocksNoOtherJob) {
   run_for(1s);
   add_consumer("b");
   run_for(3s);
-  send(p_, 1, 1ms);
-  jobs_.back().failures_left = 1;
-  run_for(5s);
+  send(p_, 20, 1ms);
+  for (std::size_t i = 1; i <= 20; ++i) jobs_[i].failures_left = 1;
+  run_for(30min);  // outlasts the ejections that these failures cause
   send(p_, 50, 1ms);
   run_for(5s);
-  EXPECT_EQ(std::ranges::count(jobs_, 1, &Job::runs), 51);
-  EXPECT_EQ(jobs_[1].runs, 0);
+  for (std::size_t i = 1; i < jobs_.size(); ++i) EXPECT_EQ(jobs_[i].runs, i > 20 ? 1 : 0) << i;
   EXPECT_TRUE(finish_within(1h));
 }
 

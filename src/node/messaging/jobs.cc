@@ -117,6 +117,10 @@ void MessageSender::wait_for_credit(Instant now, Parcel& job) {
   job.rejected_by.clear();
   job.needs_ready_peer = false;
   waiting_jobs_[JobQueueKey(job)].insert(job.id);
+  // A retry may wait for one busy consumer while others are idle. If it kept its place in the
+  // outbox's window, a few such retries would keep all new jobs from those.
+  if (!job.history.failed_by.empty() && std::exchange(job.reports_acceptance, false))
+    emit(DurableAccepted{job.call});
   timers_.set(job.id, job.deadline);
   check_later(now);
 }
