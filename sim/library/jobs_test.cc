@@ -291,6 +291,33 @@ TEST_F(DurableJobs, JobsOfAProducerOf04AreNeverMerged) {
   EXPECT_EQ(jobs_[0].runs, 4);
 }
 
+// As after the producer's virtual machine was reverted to a snapshot.
+TEST_F(DurableJobs, MessagesThatShareALabelAndAnIdRunIfTheyDiffer) {
+  add_consumer("a", {.concurrency = 8});
+  run_for(3s);
+  jobs_.push_back({1s});
+  const std::string header = api::to_header_block({{"key", "value"}}, 1).value();
+  std::uint64_t label = 0;
+  for (const Nanoseconds pause : {200ms, 2000ms}) {  // the earlier one is running, or was handled
+    ++label;
+    jobs_[0].runs = 0;
+    for (const auto& [data, headers, runs] :
+         {std::tuple("x", std::string(), 1), {"y", "", 2}, {"y", header, 3}, {"y", header, 3}}) {
+      api::Backend::of(net_["p"]).client().start_durable(
+          {.kind = broker::Call::Kind::kAcked,
+           .peer = "@any",
+           .channel = "jobs",
+           .timeout = 1h,
+           .data = broker::make_payload(to_vector(bytes_of(data))),
+           .durable = {.id = "0", .label = label},
+           .headers = headers},
+          [](const broker::Completed&) {}, nullptr);
+      run_for(pause);
+      EXPECT_EQ(jobs_[0].runs, runs) << label;
+    }
+  }
+}
+
 // The nodes of the healthy worker and of the broken ones.
 class BrokenWorker : public DurableJobs, public ::testing::WithParamInterface<std::string_view> {};
 INSTANTIATE_TEST_SUITE_P(Layouts, BrokenWorker, ::testing::Values("ab", "aa", "aab", "abc"));

@@ -22,6 +22,13 @@ constexpr std::uint32_t kUnansweredProbesMax = 4;
 // Nothing is prefetched for such jobs anyway, and the average recovers sooner from one of an hour.
 constexpr Nanoseconds kRunningTimeCounted = 30s;
 
+// An outbox that returns to an earlier state, as in a snapshot of a virtual machine, uses its
+// labels again, and the application may choose the same ids too.
+bool is_same_message(const node::IncomingParcel& a, const node::IncomingParcel& b) {
+  return a.durable.id == b.durable.id && a.headers == b.headers &&
+         as_string_view(a.data) == as_string_view(b.data);
+}
+
 }  // namespace
 
 // --- Delivery
@@ -101,7 +108,7 @@ bool Distributor::adopt_job(Instant now, const node::IncomingParcel& attempt) {
     return true;
   }
   OpenParcel* const open = find_job(attempt.flow, attempt.durable.label);
-  if (!open || open->parcel.durable.id != attempt.durable.id) return false;
+  if (!open || !is_same_message(open->parcel, attempt)) return false;
   node::IncomingParcel& job = open->parcel;
   auto& jobs = note_attempt(now, attempt).jobs;
   // If the producer's node still waits for the earlier parcel, that occupies its credit.

@@ -5,14 +5,20 @@
 namespace ginnel::broker {
 namespace {
 
-std::size_t id_hash_of(const node::IncomingParcel& job) {
-  return std::hash<std::string>()(job.durable.id);
+// Only messages of one producer with the same label are compared, so a plain hash is enough.
+std::uint64_t digest_of(const node::IncomingParcel& job) {
+  constexpr std::uint64_t kMultiplier = 0x9e3779b97f4a7c15;  // odd, so that no change cancels out
+  const std::hash<std::string_view> hash;
+  return (hash(job.durable.id) * kMultiplier + hash(job.headers)) * kMultiplier +
+         hash(as_string_view(job.data));
 }
 
 }  // namespace
 
 void JobLedger::record_success(const node::IncomingParcel& job) {
-  if (job.durable.label != 0) use(job) = {.id_hash = id_hash_of(job), .is_handled = true};
+  if (job.durable.label == 0) return;
+  Record& record = use(job);
+  record = {.digest = record.digest, .is_handled = true};
 }
 
 void JobLedger::record_failure(const node::IncomingParcel& job, std::uint64_t subscription) {
@@ -31,13 +37,14 @@ const JobLedger::Record* JobLedger::find(const node::Flow& flow, std::uint64_t l
 
 const JobLedger::Record* JobLedger::find(const node::IncomingParcel& job) const {
   const Record* record = find(job.flow, job.durable.label);
-  return record && record->id_hash == id_hash_of(job) ? record : nullptr;
+  return record && record->digest == digest_of(job) ? record : nullptr;
 }
 
 JobLedger::Record& JobLedger::use(const node::IncomingParcel& job) {
   auto& flow = *flows_.try_emplace(job.flow).first;
   const auto [record, is_new] = flow.second.by_label.try_emplace(job.durable.label);
-  if (record->second.id_hash != id_hash_of(job)) record->second = {id_hash_of(job)};
+  if (const std::uint64_t digest = digest_of(job); record->second.digest != digest)
+    record->second = {digest};
   if (!is_new) return record->second;
   flow.second.labels.emplace_back(job.durable.label, ages_.insert(ages_.end(), &flow));
   if (flow.second.labels.size() > kRecordsPerFlowMax) forget_oldest(job.flow);

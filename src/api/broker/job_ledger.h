@@ -15,7 +15,7 @@ class JobLedger {
   static constexpr std::size_t kRecordsMax = 16'384;
 
   struct Record {
-    std::size_t id_hash = 0;
+    std::uint64_t digest = 0;  // of the id, the headers and the payload
     bool is_handled = false;
     std::vector<std::uint64_t> failed_by = {};  // subscriptions, once for each failed delivery
   };
@@ -25,7 +25,7 @@ class JobLedger {
   void record_failure(const node::IncomingParcel& job, std::uint64_t subscription);
 
   const Record* find(const node::Flow& flow, std::uint64_t label) const;
-  // Also compares the ids.
+  // Also compares the digests.
   const Record* find(const node::IncomingParcel& job) const;
 
  private:
