@@ -273,6 +273,23 @@ TEST_F(DurableJobs, OutagesOfTheProducerDoNotUseUpTheDeliveriesOfARunningJob) {
   expect_each_ran_once();
 }
 
+TEST_F(DurableJobs, SearchEndsAlthoughEveryConsumerIsSlowToAnswer) {
+  rtt_ = 2500ms;
+  add_consumer("a");
+  run_for(1min);
+  jobs_.push_back({1ms});
+  api::Backend::of(net_["p"]).client().start_durable(
+      {.kind = broker::Call::Kind::kRepeatedJob,
+       .peer = "@any",
+       .channel = "jobs",
+       .timeout = 1h,
+       .durable = {.id = "0", .label = 1},
+       .history = {.may_be_held = true}},
+      [](const broker::Completed&) {}, nullptr);
+  run_for(1min);
+  expect_each_ran_once();
+}
+
 // Its jobs have no label, so nothing tells two with the same id apart.
 TEST_F(DurableJobs, JobsOfAProducerOf04AreNeverMerged) {
   add_consumer("a", {.concurrency = 2});

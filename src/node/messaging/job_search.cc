@@ -11,10 +11,16 @@
 namespace ginnel::node {
 namespace {
 
-constexpr Nanoseconds kSearchTimeout = 2s;
+// If nobody answers, the links may be slow, so the timeout doubles with each such search.
+constexpr Nanoseconds kSearchTimeoutMin = 2s;
+constexpr Nanoseconds kSearchTimeoutMax = 30s;
 // After an outage of this node, its sessions recover at different times. The searches after the
 // first answer must outlast the 5 s between two handshakes.
 constexpr std::uint32_t kPartialSearchesMax = 4;
+
+Nanoseconds search_timeout(const OutgoingParcel& job) {
+  return std::max(job.backoff, kSearchTimeoutMin);
+}
 
 }  // namespace
 
@@ -34,7 +40,12 @@ void MessageSender::start_search(Instant now, std::vector<std::uint64_t> jobs) {
   const Consumers consumers = subscriptions_.candidates(now, first.peer_text, first.key());
   if (consumers.empty()) return finish_search(now, {std::move(jobs)});
   wire::JobSearch request{first.channel};
-  for (const std::uint64_t id : jobs) request.labels.push_back(table_.find(id)->durable.label);
+  Nanoseconds timeout = {};
+  for (const std::uint64_t id : jobs) {
+    const Parcel& job = *table_.find(id);
+    request.labels.push_back(job.durable.label);
+    timeout = std::max(timeout, search_timeout(job));
+  }
   const Payload payload = std::make_shared<ByteVector>(wire::encode_job_search(request));
   const std::uint64_t search = ids_.allocate();
   searches_.emplace(search, JobSearch{std::move(jobs), consumers.size()});
@@ -45,7 +56,7 @@ void MessageSender::start_search(Instant now, std::vector<std::uint64_t> jobs) {
            .peer_text = consumer.id.text(),
            .channel = std::string(kJobSearchChannel),
            .payload = payload,
-           .deadline = now + kSearchTimeout,
+           .deadline = now + timeout,
            .reply_to = search,
            .peer = consumer.id},
           nullptr);
@@ -80,6 +91,8 @@ void MessageSender::finish_search(Instant now, const JobSearch& search) {
   for (const std::uint64_t id : search.jobs) {
     Parcel* job = table_.find(id);
     if (!job) continue;
+    if (!search.has_answer && !search.silent.empty())
+      job->backoff = std::min(2 * search_timeout(*job), kSearchTimeoutMax);
     if (search.has_answer && !search.silent.empty()) ++job->partial_searches;
     has_given_up |= job->partial_searches == kPartialSearchesMax;
     const bool is_complete = search.has_answer && search.silent.empty();
