@@ -104,6 +104,23 @@ TEST_F(ServiceNames, OnlyServicesApplyOutsideDns) {
             Errc::kUnknownPeer);
 }
 
+// The member needs the label to recognize a repeated message.
+TEST_F(ServiceNames, DurableMessageKeepsItsLabelButFollowsNoOther) {
+  ASSERT_TRUE(define("role=api"));
+  add_server("one", "api");
+  ASSERT_TRUE(send_to("api", "one"));
+  at("one").messages().submit(now(), {.kind = Outgoing::Kind::kAcked,
+                                      .peer_text = "api",
+                                      .channel = "work",
+                                      .payload = std::make_shared<ByteVector>(1),
+                                      .deadline = now() + 10s,
+                                      .durable = {.id = "id", .label = 8, .after = 7}});
+  const auto parcel = at("one").receiver().take(now(), id_of("one"), "work");
+  ASSERT_TRUE(parcel);
+  EXPECT_EQ(parcel->durable.label, 8u);
+  EXPECT_EQ(parcel->durable.after, 0u);
+}
+
 TEST_F(ServiceNames, AccessRulesApply) {
   EXPECT_EQ(define("role=api", {acl::testing::rule("*", "api", "*")}).error().code,
             Errc::kConfigValue);

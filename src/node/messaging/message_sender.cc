@@ -163,7 +163,7 @@ bool MessageSender::try_route(Instant now, Parcel& parcel) {
   if (parcel.is_to_service) {
     parcel.retry_until = std::max(parcel.retry_until, parcel.started_at + kDiscoveryGrace);
     // An outbox takes the name for one node's, but no member gets the message before this one.
-    parcel.durable.label = parcel.durable.after = 0;
+    parcel.durable.after = 0;
   }
   if (parcel.is_to_any()) return try_route_to_any(now, parcel);
   const auto peer = names_->resolve(parcel.peer_text);
