@@ -393,6 +393,34 @@ TEST_F(DurableJobs, JobThatFailsEverywhereBecomesADeadLetter) {
   EXPECT_EQ(jobs_[0].failures_left, 80);
 }
 
+TEST(JobHistory, AttemptThatNoConsumerTookNeitherStartsNorEndsTheSearch) {
+  for (const bool has_restarted : {false, true}) {
+    outbox::MemoryStorage storage;
+    Instant now;
+    std::optional<outbox::Scheduler> scheduler;
+    const auto open = [&] {
+      storage.reopen();
+      scheduler.emplace(now, Wall(), storage, outbox::Scheduler::Options{UINT64_MAX},
+                        Rng::from_seed(1));
+    };
+    open();
+    outbox::Entry entry{.to = {"@any", "jobs"}};
+    entry.sequence = 1;
+    ASSERT_TRUE(scheduler->commit(now, Wall(), {{entry}}).front());
+    if (has_restarted) open();
+    for (const auto& [is_searched, result] : {std::pair(has_restarted, Errc::kRefused),
+                                              {has_restarted, Errc::kNoSubscriber},
+                                              {has_restarted, Errc::kTimeout},
+                                              {true, Errc::kRefused},
+                                              {true, Errc::kReplyFailed},
+                                              {false, Errc::kRefused}}) {
+      now = now + 1min;
+      EXPECT_EQ(scheduler->poll_burst(now).at(0).history.may_be_held, is_searched);
+      scheduler->handle_result(now, 1, {Error{result, "", ""}});
+    }
+  }
+}
+
 class RandomJobs : public DurableJobs, public ::testing::WithParamInterface<int> {};
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomJobs, ::testing::Range(0, sweep_size(1, 3)));
 

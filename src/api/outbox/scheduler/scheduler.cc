@@ -215,8 +215,8 @@ std::vector<Attempt> Scheduler::start_burst(Instant now, Destinations::iterator 
       attempt.after = retry.exchange_label(attempt.label);
     } else if (const auto history = histories_.find(sequence); history != histories_.end()) {
       attempt.history = history->second;
-    } else if (sequence <= storage_.recovered().newest) {
-      attempt.history.may_be_held = retry.count_recovered();
+    } else if (sequence <= storage_.recovered().newest && retry.count_recovered()) {
+      attempt.history = histories_[sequence] = {.may_be_held = true};
     }
     burst.push_back(std::move(attempt));
     return burst.size() < range.messages && in_flight_bytes_ < bytes_max;
@@ -242,8 +242,11 @@ std::uint64_t Scheduler::label_of(Sequence sequence) const {
 
 void Scheduler::add_to_history(Sequence sequence, const AttemptResult& result) {
   JobHistory& history = histories_[sequence];
-  // Only this code shows that the consumer has ended the attempt.
-  history.may_be_held = result.error->code != Errc::kReplyFailed;
+  // Only kReplyFailed shows that the consumer has ended the attempt. One that no consumer has taken
+  // leaves nothing new to search for, but an earlier one may still be somewhere.
+  const Errc code = result.error->code;
+  if (code != Errc::kRefused && code != Errc::kNoSubscriber)
+    history.may_be_held = code != Errc::kReplyFailed;
   if (!result.was_delivered) return;
   if (history.failed_by.size() == kJobFailuresMax)
     history.failed_by.erase(history.failed_by.begin());
