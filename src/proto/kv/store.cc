@@ -274,16 +274,10 @@ Store::Outcome Store::attempt(const Scan& scan) {
 // --- Writes
 
 Store::Outcome Store::attempt(const Write& write) {
-  auto seen = read({WriteRows::keys(write)});
-  if (!seen) return Fail(seen.error());
-  Storage::Transaction transaction;
-  const Decision decision = decide(write, seen->found, *seen, transaction);
-  if (!decision.needs_commit) return decision.response;
-  seen->found.clear();
-  const Outcome committed = commit(*seen, std::move(transaction));
-  const Outcome out = conclude(write, decision.response.status, committed);
-  if (committed) expire_completions(*std::move(seen));
-  return out;
+  const Operation operation = write;
+  auto responses = attempt_group({&operation, 1});
+  if (!responses) return Fail(responses.error());
+  return std::move(responses->front());
 }
 
 // Reads the rows of all operations at once, and commits all writes in one transaction.
