@@ -19,7 +19,9 @@ class BenefitMonitor {
     std::uint64_t session = 0;        // as in JointSlowdown::nominate()
     std::uint64_t ip_bytes = 0;       // cumulative; sent IP packets, without the overhead of repair
     std::uint64_t node_ip_bytes = 0;  // the same, for all sessions
+    std::uint64_t all_bytes = 0;      // cumulative; everything that the session sent
     bool has_backlog = false;         // of managed IP packets
+    bool is_disturbed = false;        // by the filler of a recent path trial
     congestion::PathStats path{};
   };
   struct RateLimit {
@@ -35,7 +37,7 @@ class BenefitMonitor {
   // Call one of these several times per second, with a strictly increasing `now`. The first returns
   // true if repair should step aside, and only then may the second be called.
   bool update_managed(Instant now, const Sample& sample, JointSlowdown& slowdown);
-  Outcome update_unmanaged(Instant now, const Sample& sample);
+  Outcome update_unmanaged(Instant now, const Sample& sample, Nanoseconds rtt);
   // Forgets all measurements.
   void reset() { *this = {}; }
 
@@ -48,11 +50,14 @@ class BenefitMonitor {
   enum class Phase : std::uint8_t { kWarmUp, kFirstPeriod, kMeasured };
   struct Counters {
     Instant at;
-    std::uint64_t ip_bytes = 0, node_ip_bytes = 0, packets = 0, lost = 0;
+    std::uint64_t ip_bytes = 0, node_ip_bytes = 0, all_bytes = 0, packets = 0, lost = 0;
+  };
+  struct Goodput {
+    double own = 0, node = 0;
   };
   struct Participation {
     Instant end;
-    JointSlowdown::Losses losses{};
+    JointSlowdown::Share share;
   };
 
   TrafficPeriod advance(Instant now, const Sample& sample);
@@ -64,6 +69,8 @@ class BenefitMonitor {
   std::optional<Counters> counters_;  // of the previous sample
   TrafficPeriod current_;
   TrafficPeriod last_;  // the last complete period of managed bulk traffic
+  Goodput best_;        // of the periods in which repair paid; it fades with each further period
+  Nanoseconds base_rtt_{0};  // at the end of last_
   Phase phase_ = Phase::kWarmUp;
   int unpaid_periods_ = 0;  // consecutive
   std::optional<Participation> participation_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
@@ -20,6 +21,7 @@ struct BulkTransfer {
   Nanoseconds queue{0};
   bool has_backlog = true;
   bool is_policed = false;
+  double streams = 0;  // on the same path
 
   StepAsidePolicy policy{};
   StepAsidePolicy::Sample sample{};
@@ -57,6 +59,8 @@ struct BulkSender {
     const auto delivered = static_cast<std::uint64_t>(bytes * (1 - loss));
     transfer.sample.bulk.ip_bytes += delivered;
     node_bytes += delivered;
+    transfer.sample.bulk.all_bytes +=
+        static_cast<std::uint64_t>(bytes + transfer.streams * 125'000 * to_seconds(kInterval));
     if (transfer.policy.is_aside()) return void(transfer.time_aside += kInterval);
     transfer.sample.bulk.path.packets_sent += packets;
     transfer.sample.bulk.path.packets_lost += lost;
@@ -101,6 +105,11 @@ TEST(BenefitMonitor, BulkTrafficStaysManagedOnlyWhereRepairPays) {
   EXPECT_FALSE(steps_aside({.queue = 300ms, .has_backlog = false}));
 }
 
+TEST(BenefitMonitor, RareLossDoesNotGiveUpShortQueue) {
+  EXPECT_FALSE(steps_aside({.loss = 0.001, .base_rtt = 20ms}));
+  EXPECT_TRUE(steps_aside({.loss = 0.001, .base_rtt = 20ms, .queue = 60ms}));
+}
+
 TEST(BenefitMonitor, RepairReturnsIfPlainTcpIsMuchSlower) {
   for (const double unaided : {6.5, 0.01}) {
     BulkSender sender{{{.unaided = unaided, .loss = 0.03, .base_rtt = 10ms}}};
@@ -108,6 +117,36 @@ TEST(BenefitMonitor, RepairReturnsIfPlainTcpIsMuchSlower) {
     EXPECT_GT(sender.transfers[0].time_aside, 0s);
     EXPECT_LT(sender.transfers[0].time_aside, 12s) << unaided;
   }
+}
+
+TEST(BenefitMonitor, KeepingUpWithDipIsNotEnough) {
+  BulkSender sender{{{.unaided = 0.8, .loss = 0.03}}};
+  BulkTransfer& transfer = sender.transfers[0];
+  sender.run(20s);
+  transfer.managed = 0.5;
+  sender.run(6s);
+  transfer.managed = 10;
+  sender.run(1min);
+  EXPECT_GT(transfer.time_aside, 0s);
+  EXPECT_LT(transfer.time_aside, 4s);
+}
+
+TEST(BenefitMonitor, EarlierRateIsNoMeasureOnceTheLinkIsFull) {
+  BulkSender sender{{{.unaided = 4}}};
+  BulkTransfer& transfer = sender.transfers[0];
+  sender.run(20s);
+  transfer.managed = 1;
+  transfer.queue = 300ms;
+  sender.run(30s);
+  EXPECT_TRUE(transfer.policy.is_aside());
+  EXPECT_EQ(transfer.changes, 1);
+}
+
+TEST(BenefitMonitor, DipDuringPathTrialIsNotJudged) {
+  BulkTransfer transfer{.managed = 0.5, .unaided = 0.8, .loss = 0.1};
+  EXPECT_TRUE(steps_aside(transfer));
+  transfer.sample.bulk.is_disturbed = true;
+  EXPECT_FALSE(steps_aside(transfer));
 }
 
 TEST(BenefitMonitor, OtherTrafficDoesNotHideCollapse) {
@@ -126,6 +165,32 @@ TEST(BenefitMonitor, NextTransferStartsManagedAndIsJudgedAgain) {
     ASSERT_TRUE(transfer.policy.is_aside());
     transfer.managed = transfer.unaided = 0;
     sender.run(7s);
+    ASSERT_FALSE(transfer.policy.is_aside());
+  }
+}
+
+TEST(BenefitMonitor, TransferEndsAlthoughOthersTakeItsPlace) {
+  BulkSender sender{{{.queue = 300ms}, {}}};
+  sender.run(20s);
+  ASSERT_TRUE(sender.transfers[0].policy.is_path_limited());
+  sender.transfers[0].managed = sender.transfers[0].unaided = 0;
+  sender.transfers[1].managed = 20;
+  sender.run(7s);
+  EXPECT_FALSE(sender.transfers[0].policy.is_aside());
+  EXPECT_FALSE(sender.transfers[0].policy.is_path_limited());
+}
+
+TEST(BenefitMonitor, TransferThatEndsBesideCallIsNoFailure) {
+  BulkSender sender{{{.queue = 300ms}}};
+  BulkTransfer& transfer = sender.transfers[0];
+  for (int i = 0; i < 5; ++i) {
+    transfer.managed = transfer.unaided = 10;
+    transfer.has_backlog = true;
+    sender.run(20s);
+    ASSERT_TRUE(transfer.policy.is_aside());
+    transfer.managed = transfer.unaided = 1;
+    transfer.has_backlog = false;
+    sender.run(10s);
     ASSERT_FALSE(transfer.policy.is_aside());
   }
 }
@@ -164,10 +229,56 @@ TEST(JointSlowdown, SessionWithLossOfItsOwnStaysRepaired) {
   EXPECT_EQ(sender.transfers.back().changes, 0);
 }
 
+TEST(JointSlowdown, LimitLeavesRoomForOtherTraffic) {
+  BulkSender sender{{kLossy, kLossy, {.managed = 0.2, .loss = 0.2, .base_rtt = 500ms}}};
+  sender.transfers[1].streams = 30;
+  while (!sender.transfers[0].policy.rate_limit() && sender.now < Instant{} + 2h)
+    sender.run(BulkSender::kInterval);
+  sender.run(BulkSender::kInterval);
+  EXPECT_NEAR(sender.rate(sender.transfers[0]), 2.5, 0.1);
+  EXPECT_NEAR(sender.rate(sender.transfers[1]), 10, 0.1);
+  EXPECT_DOUBLE_EQ(sender.rate(sender.transfers[2]), 0.128);
+}
+
 TEST(JointSlowdown, LoneSessionNeverSlowsDown) {
   BulkSender sender{{kLossy, {}, {.loss = 0.03, .has_backlog = false}}};
   sender.run(10min);
   for (const BulkTransfer& transfer : sender.transfers) EXPECT_EQ(transfer.time_slowed, 0s);
+}
+
+TEST(JointSlowdown, ForgedCongestionDoesNotHastenSlowdowns) {
+  BulkSender sender{{kLossy, kLossy}};
+  sender.transfers[1].managed = 100;
+  for (int i = 0; i < 3000; ++i) {
+    // The second peer reports loss except in slowdowns, and starts afresh after each verdict.
+    BulkTransfer& hostile = sender.transfers[1];
+    if (hostile.policy.is_aside()) hostile.policy = {};
+    hostile.loss = hostile.policy.rate_limit() ? 0 : 0.03;
+    sender.run(BulkSender::kInterval);
+  }
+  EXPECT_LT(sender.transfers[0].time_slowed, 40s);
+  EXPECT_EQ(sender.transfers[0].changes, 0);
+}
+
+JointSlowdown pool(std::vector<JointSlowdown::Share> shares) {
+  JointSlowdown slowdown;
+  for (JointSlowdown::Share& share : shares) slowdown.add(share, std::exchange(share.losses, {}));
+  return slowdown;
+}
+
+TEST(JointSlowdown, OneSessionCannotOutweighTheOthers) {
+  const JointSlowdown::Share random{.losses = {.packets = 200, .lost = 6, .expected = 6}};
+  const JointSlowdown::Share spared{.losses = {.packets = 1e6, .lost = 0, .expected = 1e5}};
+  EXPECT_FALSE(pool({random, spared}).has_loss_vanished());
+  const JointSlowdown::Share relieved{.losses = {.packets = 200, .lost = 0, .expected = 6}};
+  const JointSlowdown::Share flooded{.losses = {.packets = 1e6, .lost = 1e5, .expected = 1e5}};
+  EXPECT_TRUE(pool({relieved, relieved, relieved, relieved, flooded}).has_loss_vanished());
+}
+
+TEST(JointSlowdown, BurstyLossNeedsMoreEvidence) {
+  const JointSlowdown::Losses none{.packets = 200, .lost = 0, .expected = 5};
+  EXPECT_TRUE(pool({{1, none}, {1, none}}).has_loss_vanished());
+  EXPECT_FALSE(pool({{5, none}, {5, none}}).has_loss_vanished());
 }
 
 // Whatever the paths are, a session switches ever more rarely, and the node keeps most of its

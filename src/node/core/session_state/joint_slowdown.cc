@@ -10,6 +10,7 @@ namespace {
 constexpr auto kSlowdown = kTunables.slowdown;
 // Each session takes its samples at other times, so one interval might miss it.
 constexpr Nanoseconds kTwoSamples = 2 * kTunables.meter.sample_interval;
+constexpr double kWeightMax = 1.5 * kSlowdown.expected_min;  // bursts of loss; empirical
 
 }  // namespace
 
@@ -22,20 +23,29 @@ bool JointSlowdown::has_nominee(Instant now) const { return now < latest_.until;
 
 void JointSlowdown::start_if_due(Instant now) {
   if (now >= other_.until) return;
-  // A session that misses a slowdown can spoil it, so the first verdicts are soon checked again. So
-  // is pure congestion, after which such a session has the bottleneck to itself.
-  const bool was_congested =
-      has_loss_vanished() && remaining_loss({}) < kTunables.redundancy.loss_min;
+  // A session that misses a slowdown can spoil it, so the first verdicts are soon checked again.
+  // Peers can forge any verdict, so the spacing must not depend on it.
   const bool is_first = end_ == Instant{} || now > end_ + 2 * kSlowdown.spacings.back();
-  if (was_congested) repeats_ = 0;
   if (!is_first && now < end_ + kSlowdown.spacings[repeats_]) return;
-  repeats_ = is_first || was_congested ? 0 : std::min(repeats_ + 1, kSlowdown.spacings.size() - 1);
+  repeats_ = is_first ? 0 : std::min(repeats_ + 1, kSlowdown.spacings.size() - 1);
   // Losses from before the last session has joined are still detected for about two round trips.
   const Nanoseconds rtt = std::min(std::max(latest_.rtt, other_.rtt), kSlowdown.rtt_max);
   joinable_until_ = now + kTwoSamples;
   settled_at_ = now + kTunables.meter.sample_interval + 2 * rtt;
   end_ = settled_at_ + kSlowdown.duration;
   pooled_ = {};
+}
+
+// A burst is one piece of evidence, however many packets it takes. The counts come from the peer's
+// ACKs, so no session may weigh much more than is needed for a verdict.
+double JointSlowdown::Share::weight() const {
+  return 1 / std::max(burst_length, std::max(losses.expected, losses.lost) / kWeightMax);
+}
+
+void JointSlowdown::add(Share& share, const Losses& losses) {
+  pooled_.add(share.losses, -share.weight());
+  share.losses.add(losses);
+  pooled_.add(share.losses, share.weight());
 }
 
 bool JointSlowdown::has_loss_vanished() const {

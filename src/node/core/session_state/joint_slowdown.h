@@ -6,7 +6,7 @@
 //   slowdown.nominate(now, session, rtt);             // while it has bulk traffic and loss
 //   slowdown.start_if_due(now);
 //   if (slowdown.is_joinable(now)) ... send slowly until slowdown.end() ...
-//   if (slowdown.covers(from, to)) slowdown.add(losses);
+//   if (slowdown.covers(from, to)) slowdown.add(share, losses);
 //   if (now > slowdown.end() && slowdown.has_loss_vanished()) ...
 //
 // It takes two sessions, so a lone one never slows down. Not thread-safe. Never allocates.
@@ -26,11 +26,18 @@ class JointSlowdown {
     double lost = 0;
     double expected = 0;  // at the loss rate from before the slowdown
 
-    void add(const Losses& other) {
-      packets += other.packets;
-      lost += other.lost;
-      expected += other.expected;
+    void add(const Losses& other, double weight = 1) {
+      packets += weight * other.packets;
+      lost += weight * other.lost;
+      expected += weight * other.expected;
     }
+  };
+  // One session's part in a slowdown.
+  struct Share {
+    double burst_length = 1;  // of its losses, in packets
+    Losses losses{};
+
+    double weight() const;
   };
 
   // `session` is any number that tells the sessions apart. A nomination lasts for two samples.
@@ -43,7 +50,8 @@ class JointSlowdown {
   Instant end() const { return end_; }  // of the latest slowdown
   // Whether the losses that are detected in this interval are those of the slowdown.
   bool covers(Instant from, Instant to) const { return from >= settled_at_ && to <= end_; }
-  void add(const Losses& losses) { pooled_.add(losses); }
+  // Adds `losses` to the share and to the pool.
+  void add(Share& share, const Losses& losses);
   // These are final after end(). The second is the random loss rate of a session that added `own`.
   bool has_loss_vanished() const;
   double remaining_loss(const Losses& own) const;
@@ -57,7 +65,7 @@ class JointSlowdown {
 
   Nominee latest_, other_;  // two different sessions
   Instant joinable_until_, settled_at_, end_;
-  Losses pooled_;
+  Losses pooled_;            // weighted
   std::size_t repeats_ = 0;  // earlier slowdowns since the last long pause
 };
 

@@ -12,6 +12,8 @@ namespace {
 constexpr auto kStepAside = kTunables.step_aside;
 constexpr double kFastRate = kTunables.mode.saturation_rate_max;
 constexpr double kFastEntryRate = kFastRate * kTunables.mode.saturation_exit_ratio;
+// A backlog that returns within this time belongs to the same transfer; empirical.
+constexpr Nanoseconds kTransferGap = 3s;
 
 }  // namespace
 
@@ -192,8 +194,13 @@ StepAsidePolicy::Change StepAsidePolicy::review(Instant now, const Sample& sampl
 
 StepAsidePolicy::Change StepAsidePolicy::check_benefit(Instant now, const Sample& sample,
                                                        JointSlowdown& slowdown) {
+  const bool has_continued = now - slowed_at_ < kTransferGap;
+  if (has_continued && sample.bulk.has_backlog) slowed_at_ = now;
   if (!benefit_.update_managed(now, sample.bulk, slowdown)) return Change::kNone;
-  return step_aside(now, Cause::kNoBenefit);
+  if (!has_continued) return step_aside(now, Cause::kNoBenefit);
+  // The transfer had not ended after all, and would switch every few seconds.
+  back_off(now);
+  return Change::kNone;
 }
 
 StepAsidePolicy::Change StepAsidePolicy::review_benefit(Instant now, const Sample& sample,
@@ -204,8 +211,12 @@ StepAsidePolicy::Change StepAsidePolicy::review_benefit(Instant now, const Sampl
     if (holds_ + 1u < kStepAside.retry_delays.size()) ++holds_;
     return resume();
   }
-  const BenefitMonitor::Outcome outcome = benefit_.update_unmanaged(now, sample.bulk);
+  const BenefitMonitor::Outcome outcome = benefit_.update_unmanaged(now, sample.bulk, sample.rtt);
   if (outcome == BenefitMonitor::Outcome::kKeptUp) return Change::kNone;
+  // Heavy loss stops plain TCP at once. Traffic that stops later has ended, which says nothing
+  // against the next transfer.
+  if (age >= 2 * kTunables.benefit.unmanaged_period && sent_.rate < kTunables.queue.sparse_rate)
+    return resume();
   if (outcome == BenefitMonitor::Outcome::kDisplaced) {
     if (!slowdown.has_nominee(now)) return Change::kNone;
     // A session that is still managed may have displaced this one, and it takes two to test that.
@@ -214,14 +225,10 @@ StepAsidePolicy::Change StepAsidePolicy::review_benefit(Instant now, const Sampl
       failures_ = 1;
       return resume();
     }
-  } else if (age >= 2 * kTunables.benefit.unmanaged_period &&
-             sent_.rate < kTunables.queue.sparse_rate) {
-    // Heavy loss stops plain TCP at once. Traffic that stops later has ended, which says nothing
-    // against the next transfer.
-    return resume();
   }
   if (sample.loss_reported_at > aside_->since) return return_to_repair(now);
-  back_off(now);
+  // Without loss, a transfer that slows down has probably ended too, beside a call or the like.
+  slowed_at_ = now;
   return resume();
 }
 

@@ -117,6 +117,7 @@ class StepAsidePolicy {
   bool is_fast_ = false;
   std::uint8_t failures_ = 0;  // consecutive
   Instant retry_at_;
+  Instant slowed_at_;       // when bulk traffic last slowed down without loss, while unmanaged
   std::uint8_t holds_ = 0;  // consecutive times that repair has stood aside for lack of benefit
   BenefitMonitor benefit_;
   std::optional<Aside> aside_;

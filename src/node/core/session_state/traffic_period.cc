@@ -17,6 +17,7 @@ void TrafficPeriod::add(const TrafficPeriod& other) {
   backlog_seconds += other.backlog_seconds;
   bytes += other.bytes;
   node_bytes += other.node_bytes;
+  all_bytes += other.all_bytes;
   packets += other.packets;
   lost += other.lost;
   rtt_integral += other.rtt_integral;
@@ -37,7 +38,8 @@ bool TrafficPeriod::beats_plain_tcp(double loss) const {
 
 // BBR may queue one bandwidth-delay product by itself, so only more than that is a long queue.
 bool repair_pays(const TrafficPeriod& period, Nanoseconds base_rtt) {
-  if (period.lost <= 0) return period.rtt() < 2 * base_rtt + kTunables.mode.standing_queue_min;
+  const bool has_short_queue = period.rtt() < 2 * base_rtt + kTunables.mode.standing_queue_min;
+  if (has_short_queue && period.loss() < kTunables.redundancy.loss_min) return true;
   return period.beats_plain_tcp(period.loss());
 }
 

@@ -14,6 +14,7 @@ struct TrafficPeriod {
   double backlog_seconds = 0;
   double bytes = 0;       // of IP packets
   double node_bytes = 0;  // the same, for all sessions
+  double all_bytes = 0;   // of everything that the session sent
   double packets = 0;     // numbered ones
   double lost = 0;
   double rtt_integral = 0;  // seconds squared
@@ -30,7 +31,7 @@ struct TrafficPeriod {
 };
 
 // Whether bulk traffic is better off managed: its goodput is well above what plain TCP would get at
-// this loss, or it has neither loss nor a long queue.
+// this loss, or it has hardly any loss and no long queue.
 bool repair_pays(const TrafficPeriod& period, Nanoseconds base_rtt);
 
 }  // namespace ginnel::node
