@@ -25,8 +25,6 @@ bool BenefitMonitor::update_managed(Instant now, const Sample& sample, JointSlow
   const bool is_warming_up = phase_ == Phase::kWarmUp;
   if (is_warming_up && current_.seconds <= 0 && !sample.has_backlog) return false;
   current_.add(step);
-  // A path trial slows the transfer for some seconds, which says nothing about repair.
-  if (sample.is_disturbed) unpaid_periods_ = 0;
   const Nanoseconds length = is_warming_up ? kBenefit.warm_up : kBenefit.period;
   if (current_.seconds >= to_seconds(length) && finish_period(sample.path.base_rtt)) return true;
 

@@ -21,7 +21,6 @@ class BenefitMonitor {
     std::uint64_t node_ip_bytes = 0;  // the same, for all sessions
     std::uint64_t all_bytes = 0;      // cumulative; everything that the session sent
     bool has_backlog = false;         // of managed IP packets
-    bool is_disturbed = false;        // by the filler of a recent path trial
     congestion::PathStats path{};
   };
   struct RateLimit {

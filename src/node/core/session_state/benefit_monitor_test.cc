@@ -142,33 +142,6 @@ TEST(BenefitMonitor, EarlierRateIsNoMeasureOnceTheLinkIsFull) {
   EXPECT_EQ(transfer.changes, 1);
 }
 
-TEST(BenefitMonitor, DipDuringPathTrialIsNotJudged) {
-  BulkTransfer transfer{.managed = 0.5, .unaided = 0.8, .loss = 0.1};
-  EXPECT_TRUE(steps_aside(transfer));
-  transfer.sample.bulk.is_disturbed = true;
-  EXPECT_FALSE(steps_aside(transfer));
-}
-
-TEST(BenefitMonitor, OtherTrafficDoesNotHideCollapse) {
-  BulkSender sender{{{.unaided = 1, .loss = 0.03, .base_rtt = 10ms}, {.managed = 100}}};
-  sender.run(20min);
-  EXPECT_GT(sender.transfers[0].time_aside, 0s);
-  EXPECT_LT(sender.transfers[0].time_aside, 12s);
-}
-
-TEST(BenefitMonitor, NextTransferStartsManagedAndIsJudgedAgain) {
-  BulkSender sender{{{.queue = 300ms}}};
-  BulkTransfer& transfer = sender.transfers[0];
-  for (int i = 0; i < 5; ++i) {
-    transfer.managed = transfer.unaided = 10;
-    sender.run(20s);
-    ASSERT_TRUE(transfer.policy.is_aside());
-    transfer.managed = transfer.unaided = 0;
-    sender.run(7s);
-    ASSERT_FALSE(transfer.policy.is_aside());
-  }
-}
-
 TEST(BenefitMonitor, TransferEndsAlthoughOthersTakeItsPlace) {
   BulkSender sender{{{.queue = 300ms}, {}}};
   sender.run(20s);

@@ -11,9 +11,6 @@ namespace {
 
 using wire::FrameType;
 
-// How long a transfer stays slow after the filler of a path trial; empirical.
-constexpr Nanoseconds kTrialRecoveryTime = 3s;
-
 bool loss_limits_tcp(double loss, std::optional<Nanoseconds> rtt) {
   return loss > 0 && loss <= kTunables.mode.outage_loss &&
          plain_tcp_rate(loss, rtt.value_or(kTunables.mode.default_rtt)) <
@@ -214,7 +211,6 @@ BenefitMonitor::Sample LinkRepairManager::sample_bulk(Instant now, Session& sess
           .node_ip_bytes = ip_bytes_,
           .all_bytes = session.tx_total(),
           .has_backlog = may_step_aside && link->has_ip_backlog(now),
-          .is_disturbed = now - session.last_trial() < kTrialRecoveryTime,
           .path = link ? link->path().stats() : congestion::PathStats()};
 }
 
