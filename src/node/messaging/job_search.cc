@@ -93,7 +93,10 @@ void MessageSender::finish_search(Instant now, const JobSearch& search) {
     if (!job) continue;
     if (!search.has_answer && !search.silent.empty())
       job->backoff = std::min(2 * search_timeout(*job), kSearchTimeoutMax);
-    if (search.has_answer && !search.silent.empty()) ++job->partial_searches;
+    if (search.has_answer && !search.silent.empty()) {
+      ++job->partial_searches;
+      job->backoff = kSearchTimeoutMin;  // the outage that has raised it is over
+    }
     has_given_up |= job->partial_searches == kPartialSearchesMax;
     const bool is_complete = search.has_answer && search.silent.empty();
     if (is_complete || job->partial_searches >= kPartialSearchesMax)
