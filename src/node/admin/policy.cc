@@ -52,7 +52,7 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
         Error{Errc::kConfigValue, "the policy is invalid: " + problem, hints::kCheckPolicySyntax});
   if (auto allowed = signer_.check_level(policy); !allowed) return allowed;
   for (const auto& [name, target] : policy.dns.aliases) {
-    // A member that a stale hub has since let in under the name must not block other changes.
+    // A member that a stale hub has since enrolled under the name must not block other changes.
     const bool is_new_service = wire::is_tag_target(target) && names_->service_tag(name).empty();
     if (is_new_service && is_name_in_use(name, Id())) {
       return Fail(Error{Errc::kNameTaken,
