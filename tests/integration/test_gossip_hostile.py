@@ -52,7 +52,7 @@ class Member:
 
     def rss_kib(self):
         with open(f"/proc/{self.process.pid}/status") as status:
-            return int(re.search(r"VmRSS:\s+(\d+)", status.read()).group(1))
+            return int(re.search(r"RssAnon:\s+(\d+)", status.read()).group(1))
 
 
 def ping(victim):

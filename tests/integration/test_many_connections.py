@@ -67,7 +67,7 @@ def test_a_full_port_refuses_at_once_and_leaves_room_for_others(api, start, exit
 
 
 def resident_megabytes(pid):
-    return int(re.search(r"VmRSS:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) * 1024 / 1e6
+    return int(re.search(r"RssAnon:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) * 1024 / 1e6
 
 
 @pytest.mark.slow

@@ -11,8 +11,10 @@ class ProcessStats:
         self.proc_dir = f"/proc/{pid}"
 
     def resident_mib(self):
+        """Anonymous memory only: the pages of shared libraries come and go, whatever the process allocates."""
         with open(self.proc_dir + "/statm", encoding="ascii") as file:
-            return int(file.read().split()[1]) * os.sysconf("SC_PAGESIZE") >> 20
+            resident, shared = map(int, file.read().split()[1:3])
+        return (resident - shared) * os.sysconf("SC_PAGESIZE") >> 20
 
     def descriptors(self):
         return len(os.listdir(self.proc_dir + "/fd"))

@@ -14,7 +14,7 @@ struct SocketState {
 // Sums over the sockets bound to `port` in /proc/net/udp and /proc/net/udp6.
 std::optional<SocketState> socket_state(std::uint16_t port);
 
-// Returns the RSS, or 0 if the process does not exist.
+// Returns the anonymous part of the RSS, or 0 if the process does not exist.
 std::uint64_t resident_bytes(pid_t pid);
 
 }  // namespace ginnel::hostile
