@@ -423,6 +423,19 @@ TEST_P(MeasuringTcp, PolicedLegToRelayMoves) {
   expect_move(transfer(peers_[0], home_));
 }
 
+// A joint slowdown takes the policer for congestion, which delays the trials.
+TEST_P(MeasuringTcp, TwoPolicedUploadsMoveInTheEnd) {
+  start({.access = {.delay = 40ms, .rate_bits = 8'000'000},
+         .peers = 2,
+         .nat = NatKind::kOpen,
+         .carries_tcp = true});
+  policer_rate_ = 150'000;
+  for (const MachineId peer : peers_) transfer(home_, peer);
+  int seconds = 0;
+  for (; seconds < 200 && !is_on_tcp(); ++seconds) run(1s);
+  EXPECT_LT(record("seconds", seconds), 200);
+}
+
 TEST_P(MeasuringTcp, IsNotTriedOnFullLink) {
   start({.access = {.delay = 15ms, .rate_bits = 1'000'000, .queue_bytes = 12'000},
          .nat = NatKind::kOpen,

@@ -189,6 +189,8 @@ class PathAgent {
   // --- trials. The caller runs each one, and must report its result.
   std::optional<TrialRequest> poll_trial();
   void handle_trial_result(Instant now, const TrialResult& result);
+  // Instead of a result: the trial has not started, and may be requested again without a backoff.
+  void cancel_trial() { trial_.reset(); }
   bool has_minor_traffic(Instant now) const { return share_.is_minor(now); }
   // Either end has changed its port. `remote` replaces the direct path once it is validated.
   void handle_port_change(Instant now, const Endpoint& remote);

@@ -16,6 +16,7 @@ constexpr double kBestFading = 0.95;  // per period; empirical: outlasts a path 
 bool BenefitMonitor::update_managed(Instant now, const Sample& sample, JointSlowdown& slowdown) {
   const Instant previous = counters_ ? counters_->at : now;
   const TrafficPeriod step = advance(now, sample);
+  is_being_tested_ = (last_.lost > 0 || current_.lost > 0) && slowdown.is_testing(now);
   // Samples are taken when packets arrive, so a gap is an outage or the end of a transfer.
   if (now == previous || now - previous > kBenefit.gap_max) {
     restart();

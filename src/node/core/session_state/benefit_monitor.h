@@ -42,6 +42,8 @@ class BenefitMonitor {
 
   // Whether the verdict came from a slowdown.
   bool was_congested() const { return was_congested_; }
+  // Whether this session has loss, and a slowdown is about to test it or has just done so.
+  bool is_being_tested() const { return is_being_tested_; }
   // Set during a slowdown. The caller must apply it to the path.
   std::optional<RateLimit> rate_limit() const;
 
@@ -74,6 +76,7 @@ class BenefitMonitor {
   int unpaid_periods_ = 0;  // consecutive
   std::optional<Participation> participation_;
   bool was_congested_ = false;
+  bool is_being_tested_ = false;
 };
 
 }  // namespace ginnel::node

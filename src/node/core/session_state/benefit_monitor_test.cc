@@ -233,6 +233,26 @@ TEST(JointSlowdown, ForgedCongestionDoesNotHastenSlowdowns) {
   EXPECT_EQ(sender.transfers[0].changes, 0);
 }
 
+// Returns the part of two minutes in which the first transfer holds back path trials.
+double time_without_trials(BulkSender sender) {
+  sender.run(5s);
+  int held = 0, samples = 0;
+  for (const Instant end = sender.now + 2min; sender.now < end; ++samples) {
+    sender.run(BulkSender::kInterval);
+    held += sender.transfers[0].policy.may_share_bottleneck();
+  }
+  return static_cast<double>(held) / samples;
+}
+
+TEST(BenefitMonitor, SharedBottleneckHoldsBackTrialsForAMinute) {
+  const BulkTransfer policed{.managed = 4, .unaided = 2.5, .is_policed = true};
+  const BulkTransfer lossy{.unaided = 0.8, .loss = 0.03};
+  EXPECT_NEAR(time_without_trials({{policed, policed}}), 0.6, 0.1);
+  EXPECT_LT(time_without_trials({{lossy, lossy}}), 0.3);
+  EXPECT_EQ(time_without_trials({.transfers = {policed}, .policer = 3}), 0);
+  EXPECT_EQ(time_without_trials({{{}, lossy, lossy}}), 0);
+}
+
 JointSlowdown pool(std::vector<JointSlowdown::Share> shares) {
   JointSlowdown slowdown;
   for (JointSlowdown::Share& share : shares) slowdown.add(share, std::exchange(share.losses, {}));

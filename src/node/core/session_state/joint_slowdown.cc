@@ -21,13 +21,23 @@ void JointSlowdown::nominate(Instant now, std::uint64_t session, Nanoseconds rtt
 
 bool JointSlowdown::has_nominee(Instant now) const { return now < latest_.until; }
 
+bool JointSlowdown::is_first(Instant now) const {
+  return end_ == Instant{} || now > end_ + 2 * kSlowdown.spacings.back();
+}
+
+// A session that misses a slowdown can spoil it, so the first verdicts are soon checked again.
+// Peers can forge any verdict, so the spacing must not depend on it.
+bool JointSlowdown::is_due(Instant now) const {
+  return now < other_.until && (is_first(now) || now >= end_ + kSlowdown.spacings[repeats_]);
+}
+
+bool JointSlowdown::is_testing(Instant now) const {
+  return is_due(now) || (!is_first(now) && now < end_ + kSlowdown.spacings.front());
+}
+
 void JointSlowdown::start_if_due(Instant now) {
-  if (now >= other_.until) return;
-  // A session that misses a slowdown can spoil it, so the first verdicts are soon checked again.
-  // Peers can forge any verdict, so the spacing must not depend on it.
-  const bool is_first = end_ == Instant{} || now > end_ + 2 * kSlowdown.spacings.back();
-  if (!is_first && now < end_ + kSlowdown.spacings[repeats_]) return;
-  repeats_ = is_first ? 0 : std::min(repeats_ + 1, kSlowdown.spacings.size() - 1);
+  if (!is_due(now)) return;
+  repeats_ = is_first(now) ? 0 : std::min(repeats_ + 1, kSlowdown.spacings.size() - 1);
   // Losses from before the last session has joined are still detected for about two round trips.
   const Nanoseconds rtt = std::min(std::max(latest_.rtt, other_.rtt), kSlowdown.rtt_max);
   joinable_until_ = now + kTwoSamples;

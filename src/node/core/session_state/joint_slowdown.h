@@ -45,6 +45,8 @@ class JointSlowdown {
   bool has_nominee(Instant now) const;
   // Starts a slowdown if several sessions are nominated, and the last one was long enough ago.
   void start_if_due(Instant now);
+  // Whether one is due or running, or the rates are still recovering from it.
+  bool is_testing(Instant now) const;
 
   bool is_joinable(Instant now) const { return now < joinable_until_; }
   Instant end() const { return end_; }  // of the latest slowdown
@@ -62,6 +64,9 @@ class JointSlowdown {
     Instant until;
     Nanoseconds rtt{0};
   };
+
+  bool is_first(Instant now) const;
+  bool is_due(Instant now) const;
 
   Nominee latest_, other_;  // two different sessions
   Instant joinable_until_, settled_at_, end_;

@@ -84,6 +84,12 @@ StepAsidePolicy::Change StepAsidePolicy::on_route_change() {
   return is_aside_for_bulk() ? resume() : Change::kNone;
 }
 
+// A slowdown cannot tell a shared bottleneck from a provider that throttles each flow, or only UDP.
+// Congestion that outlasts the first hold time is therefore worth a path trial after all.
+bool StepAsidePolicy::may_share_bottleneck() const {
+  return aside_ ? benefit_.was_congested() && holds_ == 0 : benefit_.is_being_tested();
+}
+
 bool StepAsidePolicy::overrules(IpMode::Reason reason) const {
   if (!aside_) return false;
   switch (reason) {

@@ -79,8 +79,9 @@ class StepAsidePolicy {
 
   bool is_aside() const { return aside_.has_value(); }
   // Whether repair stands aside for a transfer that fills its path, and might do better on another.
-  // After a joint slowdown, the bottleneck is known to be shared with other sessions.
-  bool is_path_limited() const { return is_aside_for_bulk() && !benefit_.was_congested(); }
+  bool is_path_limited() const { return is_aside_for_bulk() && !may_share_bottleneck(); }
+  // Whether a joint slowdown is testing this session's loss, or has recently found congestion.
+  bool may_share_bottleneck() const;
   bool overrules(IpMode::Reason reason) const;
   // The recent bytes per second that are unmanaged because the thread was saturated.
   double offloaded_rate(Instant now) const;

@@ -72,6 +72,14 @@ bool is_disturbed(Instant now, const Session& session, const auto& histories,
   return false;
 }
 
+// Where a node's sessions overload one policer, filler displaces the others, so any alternative
+// looks wider. It would also cause loss in the joint slowdown that detects this situation.
+bool would_displace_own_traffic(const Session& session, const path::TrialPlan& plan) {
+  if (plan.goal != path::TrialPlan::Goal::kCompare && !is_tcp_trial(plan)) return false;
+  const SessionLoad* const load = session.repair ? session.repair->load.get() : nullptr;
+  return load && load->step_aside.may_share_bottleneck();
+}
+
 // Without keys, STUN takes the place of a trial's frames.
 bool is_unreachable_hub(const Session& session) {
   return session.is_to_hub() && !session.has_key_pair && !session.rejection();
@@ -101,6 +109,7 @@ void TrialManager::review(Instant now, Session& session) {
   if (!PathManager::has_agent(session)) return;
   const auto wanted = session.path.agent->poll_trial();
   if (!wanted) return;
+  if (would_displace_own_traffic(session, wanted->plan)) return session.path.agent->cancel_trial();
   if (is_tcp_trial(wanted->plan)) {
     // The result goes to the transport selector, which may belong to another session.
     request_tcp(now, session, wanted->plan);
@@ -197,6 +206,7 @@ bool TrialManager::accept(Instant now, Session& session, const path::TrialFrame&
   if (is_charged && !path::affords_trial(&paths_.measurement_budget(), frame.plan.goal))
     return false;
   if (is_charged && is_disturbed(now, session, histories_, sessions_)) return false;
+  if (would_displace_own_traffic(session, frame.plan)) return false;
   path::TrialPlan plan = frame.plan;
   plan.is_sender = !plan.is_sender;
   // The peer finds our relayed path throttled, and asks us to try TCP on our own leg. That trial
