@@ -127,9 +127,9 @@ foreach(name codel-housemate lossy-uploads bloated-call)
   add_test(NAME scorecard_${name} COMMAND ginnel-sim-scorecard --named=nodes-${name})
   set_tests_properties(scorecard_${name} PROPERTIES LABELS sim TIMEOUT 300)
 endforeach()
-# Path trials often spoil the joint slowdown, so the target is not met. This guards the present count.
+# A slowdown can be spoiled by chance, in about one run of 24. Without slowdowns, every run misses.
 add_test(NAME scorecard_policed-server
-  COMMAND ginnel-sim-scorecard --named=nodes-policed-server --seeds=24 --misses=10)
+  COMMAND ginnel-sim-scorecard --named=nodes-policed-server --seeds=24 --misses=2)
 set_tests_properties(scorecard_policed-server PROPERTIES LABELS sim TIMEOUT 300)
 # A starved inner BBR does not always regain its share in time. While managed, every seed misses.
 add_test(NAME scorecard_bbr-host
