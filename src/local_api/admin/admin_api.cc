@@ -37,15 +37,17 @@ AdminApi::~AdminApi() {
   engine_.loop().remove(compaction_alarm_);
 }
 
-// Reusable tokens add history without any command. A key with a passphrase has to wait for one.
+// Reusable tokens add history without any command, and another admin's invitation can arrive
+// without a reservation. A key with a passphrase has to wait for a command.
 void AdminApi::compact() {
   engine_.loop().set(compaction_alarm_, io::now() + kCompactionInterval);
   const auto key = active_admin_key(engine_);
   if (!key || key->is_encrypted()) return;
   const Step step = [this] {
     const auto allowed = node_.admin_signer().check("compact the history");
-    if (allowed) node_.admin_signer().compact(io::now());
-    return to_response(allowed);
+    if (!allowed) return to_response(allowed);
+    node_.admin_signer().compact(io::now());
+    return to_response(node_.admin().reserve_addresses(io::now()));
   };
   run({}, step, [](const Response&) {});
 }

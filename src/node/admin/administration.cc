@@ -232,7 +232,7 @@ Result<Id, Error> Administration::readmit(Instant now, std::string_view peer) {
 
 Result<void, Error> Administration::raise_level(Instant now) {
   if (auto allowed = signer_.check("raise the network level"); !allowed) return allowed;
-  if (authority_.signed_level() == records::kNewestLevel) return {};
+  if (authority_.signed_level() == records::kNewestLevel) return reserve_addresses(now);
   // Older hubs would drop the record, and this node would refuse them from then on.
   const auto is_upgraded = [](const auto& entry) {
     const Session& hub = *entry.second;
@@ -246,7 +246,8 @@ Result<void, Error> Administration::raise_level(Instant now) {
   if (!authority_.requires_bound_hubs()) {
     if (auto bound = bind_hubs(now); !bound) return Fail(bound.error());
   }
-  return sign(now, records::NetworkLevel());
+  if (auto raised = sign(now, records::NetworkLevel()); !raised) return raised;
+  return reserve_addresses(now);
 }
 
 // --- Tags and names

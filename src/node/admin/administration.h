@@ -86,6 +86,9 @@ class Administration : Component {
   // `id` is the invitation's short id. Fails with kTokenInvalid if it is unknown, and with kUsage
   // if `revoke_nodes` would revoke a hub or this node.
   Result<void, Error> cancel_invite(Instant now, std::string_view id, bool revoke_nodes = false);
+  // Reserves the addresses that invitations fix and that no reservation lists yet, as after a
+  // raise, a concurrent invitation or the removal of a key. Does nothing below level 3.
+  Result<void, Error> reserve_addresses(Instant now);
 
   // --- Members (administration.cc). Each returns the Id of the node or WireGuard client.
   // Errors: kUnknownPeer, kUsage (this node itself, or the last hub).
@@ -152,7 +155,8 @@ class Administration : Component {
 
   // --- The network level (administration.cc)
   // Raises it to the newest, which excludes the nodes that are too old. Fails with kVersion unless
-  // a hub that can read the new level is connected, and like bind_hubs().
+  // a hub that can read the new level is connected, and like bind_hubs(). Even at the newest level,
+  // it calls reserve_addresses().
   Result<void, Error> raise_level(Instant now);
 
   // --- The election (votes.cc)
@@ -208,6 +212,8 @@ class Administration : Component {
   Result<void, Error> add_predecessor(Instant now, std::string_view peer,
                                       records::Invitation& terms) const;
   Result<void, Error> check_address(Instant now, const InviteOptions& options) const;
+  std::optional<records::Member> find_leaseholder(Instant now, const Address& address) const;
+  bool needs_reservation(Instant now, const records::Record& invitation) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;

@@ -67,6 +67,58 @@ Result<void, Error> Administration::add_predecessor(Instant now, std::string_vie
   return {};
 }
 
+// A peer that has `address` by a hub's choice, and so would lose access if it were reserved.
+std::optional<records::Member> Administration::find_leaseholder(Instant now,
+                                                                const Address& address) const {
+  for (const records::RecordPtr& record : authority_.set().assignments_of(address)) {
+    const auto lease =
+        record->get_if<records::Lease>() ? authority_.membership_of(record) : std::nullopt;
+    if (!lease || lease->id().is_hub() || !authority_.permits(*lease)) continue;
+    const records::Member member = *registry_.find(lease->id());
+    const records::Invitation& terms = member.membership.terms();
+    if (member.verdict <= records::Verdict::kUnconfirmed && !terms.ipv4 &&
+        member.membership.grant().ipv4 == address &&
+        (!terms.is_ephemeral || wall(now) < member.not_after))
+      return member;
+  }
+  return std::nullopt;
+}
+
+// Hubs give the address of a permanent member to nobody else, so another lease for it is a thief's
+// or has lost a race. Any other address may have passed to an honest node, which must keep it.
+bool Administration::needs_reservation(Instant now, const records::Record& invitation) const {
+  const auto& terms = invitation.as<records::Invitation>();
+  if (!terms.ipv4 || terms.role == Role::kHub || authority_.reservation_of(*terms.ipv4))
+    return false;
+  bool is_in_use = registry_.is_open(invitation, wall(now));
+  for (const records::RecordPtr& lease : authority_.set().leases_under(invitation.hash)) {
+    const auto member =
+        registry_.find(authority_.peer_id(lease->as<records::Lease>().enrollment.identity));
+    // The node may have enrolled again, with a token that leaves its address open.
+    if (!member || member->membership.invitation->hash != invitation.hash) continue;
+    if (member->verdict == records::Verdict::kValid && !terms.is_ephemeral) return true;
+    is_in_use |= member->verdict <= records::Verdict::kUnconfirmed;
+  }
+  return is_in_use && !find_leaseholder(now, *terms.ipv4);
+}
+
+Result<void, Error> Administration::reserve_addresses(Instant now) {
+  if (auto allowed = signer_.check("reserve addresses"); !allowed) return allowed;
+  if (!authority_.has_reservations()) return {};
+  std::set<Address> missing;
+  for (const records::RecordPtr& invitation : authority_.all<records::Invitation>()) {
+    if (needs_reservation(now, *invitation))
+      missing.insert(*invitation->as<records::Invitation>().ipv4);
+  }
+  while (!missing.empty()) {
+    records::Reservation part;
+    while (!missing.empty() && part.addresses.size() < records::Reservation::kAddressesMax)
+      part.addresses.push_back(missing.extract(missing.begin()).value());
+    if (auto done = sign(now, std::move(part)); !done) return done;
+  }
+  return {};
+}
+
 Result<void, Error> Administration::check_address(Instant now, const InviteOptions& options) const {
   const auto fail = [&](const std::string& reason, auto advice) {
     return Fail(Error{Errc::kUsage, "cannot invite: " + reason, advice});
@@ -83,7 +135,13 @@ Result<void, Error> Administration::check_address(Instant now, const InviteOptio
   const Id pinned = trust_.pins().holder_of(address).value_or(Id());
   const AddressUse use =
       addresses_.use_of(now, address, trust_.pins().ephemeral().contains(pinned) ? pinned : Id());
-  if (use.state <= AddressUse::kReleased) return {};
+  if (use.state <= AddressUse::kReleased) {
+    // The reservation would exclude even an ephemeral node that is running.
+    const auto holder =
+        authority_.has_reservations() ? find_leaseholder(now, address) : std::nullopt;
+    if (!holder) return {};
+    return fail(address.text() + " belongs to " + holder->name, hints::kChangeAddressOrReplace);
+  }
   if (use.state == AddressUse::kPromised)
     return fail(address.text() + " is reserved for " + use.holder,
                 hints::kChangeAddressOrCancelToken);
@@ -109,8 +167,7 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                             .expiry = token.expiry_seconds,
                             .name = options.name,
                             .ipv4 = options.ipv4,
-                            .tags = options.tags,
-                            .checkpoint = authority_.checkpoint()};
+                            .tags = options.tags};
   std::ranges::sort(terms.tags);
   if (const char* problem = invitation_problem(terms))
     return Fail(
@@ -149,6 +206,14 @@ Result<std::string, Error> Administration::invite(Instant now, const InviteOptio
                         "cannot invite: no free address in " + config_.overlay_v4.text(),
                         hints::kReleaseAddress});
   }
+  // The reservations come first, so that the checkpoint makes the new node wait for them.
+  if (auto reserved = reserve_addresses(now); !reserved) return Fail(reserved.error());
+  if (options.ipv4 && terms.role == Role::kPeer && authority_.has_reservations() &&
+      !authority_.reservation_of(*options.ipv4)) {
+    if (auto done = sign(now, records::Reservation{{*options.ipv4}}); !done)
+      return Fail(done.error());
+  }
+  terms.checkpoint = authority_.checkpoint();
   // Hubs reject a replacement token that is older than the last change of owner or end date.
   const records::RecordPtr inherited =
       terms.predecessors.empty()

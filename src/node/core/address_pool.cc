@@ -19,6 +19,7 @@ AddressUse AddressPool::use_of(Instant now, const Address& address, const Id& ex
 
 AddressUse AddressPool::use_by(Instant now, const records::RecordPtr& record,
                                const Id& except) const {
+  if (record->get_if<records::Reservation>()) return {};
   if (record->get_if<records::WgClient>()) return {AddressUse::kReleased};
   if (record->get_if<records::Invitation>()) {
     if (!registry_.is_open(*record, wall(now))) return {};
@@ -27,6 +28,7 @@ AddressUse AddressPool::use_by(Instant now, const records::RecordPtr& record,
   const auto lease = trust_.authority().membership_of(record);
   // A pin has settled which of several leases counts.
   if (!lease || lease->id() == except || trust_.pins().holder_of(lease->grant().ipv4)) return {};
+  if (!lease->id().is_hub() && !trust_.authority().permits(*lease)) return {};
   // An ephemeral node has its address only while it is pinned.
   const auto member = lease->terms().is_ephemeral ? std::nullopt : registry_.find(lease->id());
   if (member && member->membership.grant().ipv4 == lease->grant().ipv4) {
@@ -40,7 +42,7 @@ AddressUse AddressPool::use_by(Instant now, const records::RecordPtr& record,
 std::optional<Address> AddressPool::allocate(Instant now, const Id& id, std::uint32_t first) const {
   for (const AddressUse::State worst : {AddressUse::kUnused, AddressUse::kUnconfirmed}) {
     const auto is_free = [&](const Address& address) {
-      return use_of(now, address).state <= worst;
+      return use_of(now, address).state <= worst && !trust_.authority().reservation_of(address);
     };
     if (const auto found = find_free_address(id, config_.overlay_v4, is_free, first)) return found;
   }

@@ -30,7 +30,7 @@ class AddressPool : Component {
   // The strongest claim, ignoring those of the node `except`.
   AddressUse use_of(Instant now, const Address& address, const Id& except = {}) const;
   // The first unused one of the Id's candidates, counting from `first`, or else the first that is
-  // neither promised nor taken.
+  // neither promised nor taken. Never a reserved one.
   std::optional<Address> allocate(Instant now, const Id& id, std::uint32_t first = 0) const;
 
  private:

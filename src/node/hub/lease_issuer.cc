@@ -326,8 +326,16 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
     return refusal(RejectCode::kAddressTaken,
                    "the token's address " + fixed->text() + " is already in use");
   }
-  if (former && is_available(former->membership.grant().ipv4))
-    return former->membership.grant().ipv4;
+  if (former) {
+    const Address& inherited = former->membership.grant().ipv4;
+    const bool is_reserved = authority_.reservation_of(inherited) != nullptr;
+    if (!is_reserved && is_available(inherited)) return inherited;
+    // This token cannot assign the address, and the node must not lose it unnoticed.
+    if (is_reserved && former->membership.terms().ipv4 && is_available(inherited))
+      return refusal(RejectCode::kNotAllowed,
+                     "an admin has fixed this node's address " + inherited.text() +
+                         ", so it must be readmitted, or use a token with that address");
+  }
   if (const auto address = allocate_address(now, request.id)) return *address;
   return refusal(RejectCode::kInternal, "no free address in " + config_.overlay_v4.text() +
                                             "; revoke an unused node to release one");
@@ -348,7 +356,13 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
 void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
   if (!is_enabled() || presented.id().is_hub()) return;  // hubs renew their own leases
   records_.merge(presented.list());
-  const auto base = choose_base(now, presented);
+  auto base = choose_base(now, presented);
+  if (base && !authority_.permits(*base)) {
+    // The node is rejected, so replication does not bring it the reason for the change.
+    records_.send_frame(session, wire::FrameType::kProof,
+                        std::array{authority_.reservation_of(base->grant().ipv4)});
+    base = leave_reserved_address(now, *base);
+  }
   if (!base) return;
   if (const auto conflict = trust_.pins().find_conflict(trust_.describe(*base)))
     return resolve_conflict(now, session, *base, conflict->holder);
@@ -384,6 +398,21 @@ std::vector<Membership> LeaseIssuer::usable_leases(const Membership& presented) 
   std::erase_if(
       out, [&](const Membership& lease) { return authority_.check(lease.provenance()) > worst; });
   return out;
+}
+
+// A hub that was cut off, or a stolen one, has leased a reserved address to the node. Returns this
+// hub's lease with another address, or nullopt if it cannot sign one.
+std::optional<Membership> LeaseIssuer::leave_reserved_address(Instant now, const Membership& base) {
+  auto own = own_lease(base);
+  if (!own || authority_.check(own->provenance()) != Verdict::kValid) own = extend(now, base);
+  if (!own || own->lease->signer != self_.identity_key) return std::nullopt;
+  if (authority_.permits(*own)) return own;
+  const auto address = allocate_address(now, base.id());
+  if (!address) return std::nullopt;
+  records::Lease lease = own->grant();
+  lease.ipv4 = *address;
+  own = sign(now, lease);
+  return own && pin(now, *own) ? own : std::nullopt;
 }
 
 // A node whose lease has expired, such as a laptop that was lost for months, needs an admin.
@@ -520,9 +549,8 @@ bool LeaseIssuer::saw_in_time(Instant now, const records::Member& member) const 
 bool LeaseIssuer::review(Instant now, const records::Member& member) {
   if (member.id == self_.id || member.verdict > Verdict::kUnconfirmed) return false;
   const Membership& membership = member.membership;
-  // A stolen hub may have leased itself another node's name or address.
-  if (member.id.is_hub() && !authority_.permits(membership.provenance(), membership.claim()))
-    return false;
+  // A stolen hub may have leased another node's name or address to itself, or to a member.
+  if (!authority_.permits(membership)) return false;
   const bool should_vouch = !own_lease(membership) && saw_in_time(now, member);
   // The pins of ephemeral nodes come and go with their presence.
   const bool should_pin = member.verdict == Verdict::kValid && !membership.terms().is_ephemeral;

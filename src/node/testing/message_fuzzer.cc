@@ -53,6 +53,7 @@ records::RecordPtr MessageFuzzer::hostile_record() {
       Departure{other.chain},
       NetworkLevel{},
       WgProfile{Id(Role::kPeer, other.id().uuid()), theirs.session, me.id()},
+      Reservation{{theirs.grant().ipv4}},
       Opaque{static_cast<std::uint32_t>(kKnownKinds) + rng_.u32() % 100}};
   static_assert(std::extent_v<decltype(all)> == std::variant_size_v<Body>);
   return forgery::sign(me, {rng_.u64(), to_seconds(params_.wall)}, all[rng_.below(std::size(all))]);

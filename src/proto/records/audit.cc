@@ -375,6 +375,11 @@ class AuditReplay {
   }
   std::string describe(const Recovery& x) { return "hub recover " + name_of(x.hub); }
   std::string describe(const NetworkLevel& x) { return "level " + std::to_string(x.level); }
+  std::string describe(const Reservation& x) {
+    std::string out = "reserve";
+    for (const Address& address : x.addresses) out += " " + address.text();
+    return out;
+  }
   std::string describe(const Opaque& x) {
     return "unreadable " + std::string(entry_.record->kind_name()) + " record (kind " +
            std::to_string(x.kind) + ")";

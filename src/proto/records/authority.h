@@ -11,7 +11,7 @@
 // A record *stands* while it is in effect. See docs/design/authority.md.
 //
 //   authority.cc      admin keys, hubs, memberships and checkpoints
-//   hub_binding.cc    the names and addresses of hubs
+//   hub_binding.cc    the names and addresses of hubs, and reserved addresses
 //   record_types.cc   each kind's validation, merge rule, audience and quota
 #pragma once
 #include <set>
@@ -149,10 +149,19 @@ class Authority {
   NodeTags retag(const Id& id, const NodeTags& tags) const;
   NodeTags tags_of(const Membership& membership) const;
 
-  // --- The names and addresses of hubs
+  // --- The names and addresses that admins have fixed
   // Returns false for a hub whose claim differs from what an admin has signed, or for which a
-  // required signature is missing. Its leases to other nodes count regardless.
+  // required signature is missing. Its leases to other nodes count regardless. Returns false for a
+  // peer whose address is reserved, unless its invitation assigns that address.
   bool permits(const Provenance& from, const Claim& claim) const;
+  bool permits(const Membership& membership) const {
+    return permits(membership.provenance(), membership.claim());
+  }
+  // Whether the network level lets admins reserve addresses.
+  bool has_reservations() const { return level_ >= required_level(Reservation()); }
+  // The record because of which only an invitation may assign `address`, or null. It is a
+  // Reservation, or the invitation or binding of a hub.
+  RecordPtr reservation_of(const Address& address) const;
   // Whether its invitation or a binding keeps the hub from choosing another name or address.
   bool is_bound(const Provenance& hub) const;
   // Null if there is none.

@@ -370,6 +370,15 @@ struct WgProfile {
   }
 };
 
+// Addresses that only an invitation may assign, so that a stolen hub cannot lease them. The lists
+// of all admins add up, and nothing takes an address off them.
+struct Reservation {
+  static constexpr std::size_t kAddressesMax = 256;  // keeps the record small enough for a frame
+
+  std::vector<Address> addresses{};
+  static auto fields(auto& x) { return std::tie(x.addresses); }
+};
+
 // Not a kind, but any body in its encoded form. Either its signer has not been verified yet, or
 // this release cannot read it. In a record set, it is always the latter.
 struct Opaque {
@@ -387,7 +396,7 @@ using Body =
     std::variant<Appointment, KeptRecords, Removal, Invitation, Cancellation, Confirmation,
                  Revocation, Tagging, Naming, Policy, PendingPolicy, Vote, Recovery, StoreLocation,
                  Ownership, Offboarding, WgClient, Tombstones, Summary, Rebinding, Lease, UseCount,
-                 HubInfo, Routes, Departure, NetworkLevel, WgProfile, Opaque>;
+                 HubInfo, Routes, Departure, NetworkLevel, WgProfile, Reservation, Opaque>;
 
 template <class T, std::size_t kIndex = 0>
 constexpr std::size_t kind_of() {

@@ -68,7 +68,8 @@ Provenance Membership::provenance() const {
           .issued = lease->time,
           .tenure = terms().tenure,
           .invitation_version = invitation->version,
-          .predecessors = terms().predecessors};
+          .predecessors = terms().predecessors,
+          .is_address_bound = terms().ipv4.has_value()};
 }
 
 std::optional<Certificate> parse_certificate(ConstBytes bytes) {

@@ -1,5 +1,6 @@
 // Which name and address a hub may have. A hub renews its own lease, so unlike a peer's, that lease
-// is no evidence of either. See docs/design/authority.md.
+// is no evidence of either. Also which addresses no hub may choose for a peer. See
+// docs/design/authority.md.
 #include "crypto/hash.h"
 #include "proto/records/authority.h"
 #include "proto/records/codec.h"
@@ -42,8 +43,22 @@ bool Authority::is_bound(const Provenance& hub) const {
 // become void with that key's level record, and requiring them would then exclude every hub.
 bool Authority::requires_bound_hubs() const { return signed_level() > kBaseLevel; }
 
+// Every node stores the invitations of hubs, so their addresses need no Reservation.
+RecordPtr Authority::reservation_of(const Address& address) const {
+  for (const RecordPtr& record : set_.assignments_of(address)) {
+    if (record->get_if<Reservation>() && stands(*record)) return record;
+    const auto* terms = record->get_if<Invitation>();
+    if (!terms || terms->role != Role::kHub || !has_reservations()) continue;
+    for (const auto& [id, hub] : hubs_) {
+      if (hub.invitation->hash == record->hash || binding_of(hub.provenance()) == record)
+        return record;
+    }
+  }
+  return nullptr;
+}
+
 bool Authority::permits(const Provenance& from, const Claim& claim) const {
-  if (!from.id.is_hub()) return true;
+  if (!from.id.is_hub()) return from.is_address_bound || !reservation_of(claim.ipv4);
   if (const RecordPtr binding = binding_of(from)) {
     const Invitation& terms = binding->as<Invitation>();
     return claim == Claim{terms.name, *terms.ipv4};

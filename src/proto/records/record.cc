@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, kKnownKinds> kKindNames = {
     "revocation",  "tagging",   "naming",    "policy",      "pending",      "vote",
     "recovery",    "store",     "ownership", "offboarding", "client",       "tombstones",
     "summary",     "rebinding", "lease",     "uses",        "hub",          "routes",
-    "departure",   "level",     "profile"};
+    "departure",   "level",     "profile",   "reservation"};
 
 bool is_name_or_empty(std::string_view text) { return text.empty() || wire::is_valid_name(text); }
 
@@ -92,6 +92,10 @@ struct LimitCheck {
   }
   bool operator()(const WgProfile& x) const {
     return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax;
+  }
+  bool operator()(const Reservation& x) const {
+    return x.addresses.size() <= Reservation::kAddressesMax &&
+           std::ranges::all_of(x.addresses, &Address::is_v4);
   }
   // A later level is unreadable, so a node that is too old for it fails closed.
   bool operator()(const NetworkLevel& x) const { return x.level <= kNewestLevel; }
@@ -201,7 +205,9 @@ Level required_level(const Body& body) {
   constexpr Level kWgProfileLevel = 2;
   constexpr Level kDnsWildcardsLevel = 2;
   constexpr Level kServicesLevel = 3;
+  constexpr Level kReservationLevel = 3;
   if (std::holds_alternative<WgProfile>(body)) return kWgProfileLevel;
+  if (std::holds_alternative<Reservation>(body)) return kReservationLevel;
   const auto* pending = std::get_if<PendingPolicy>(&body);
   const Policy* policy = pending ? &pending->policy : std::get_if<Policy>(&body);
   if (!policy) return kBaseLevel;

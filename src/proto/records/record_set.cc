@@ -43,6 +43,10 @@ std::vector<RecordSet::IndexKey> RecordSet::index_keys(const Entry& entry) {
     out.push_back({kByBoundName, hash_of(bytes_of(terms->name)), entry.record});
   if (const auto* client = record.get_if<WgClient>())
     out.push_back({kByAddress, hash_of(client->ipv4.wire()), entry.record});
+  if (const auto* reservation = record.get_if<Reservation>()) {
+    for (const Address& address : reservation->addresses)
+      out.push_back({kByAddress, hash_of(address.wire()), entry.record});
+  }
   return out;
 }
 

@@ -71,7 +71,7 @@ class RecordSet {
   std::vector<RecordPtr> leases_enrolled_as(std::string_view name) const;
   std::vector<RecordPtr> invitations_bound_to(std::string_view name) const;
   std::vector<RecordPtr> bindings_with(const Key& key) const;
-  // The leases, invitations and WireGuard clients that assign an address.
+  // The leases, invitations and WireGuard clients that assign an address, and its reservations.
   std::vector<RecordPtr> assignments_of(const Address& address) const;
   Usage usage(const Subject& account) const;
   // Counts the calls to add().

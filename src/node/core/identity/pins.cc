@@ -3,6 +3,20 @@
 #include "proto/records/codec.h"
 
 namespace ginnel::node {
+namespace {
+
+// Follows the entry in its row if Provenance::is_address_bound is set.
+constexpr std::byte kAddressBoundMark{1};
+
+std::optional<Pins::Entry> decode_pin(ConstBytes row) {
+  auto entry = records::decode<Pins::Entry>(row);
+  if (entry || row.empty() || row.back() != kAddressBoundMark) return entry;
+  entry = records::decode<Pins::Entry>(row.first(row.size() - 1));
+  if (entry) entry->provenance.is_address_bound = true;
+  return entry;
+}
+
+}  // namespace
 
 std::optional<PinConflict> Pins::find_conflict(const PeerRecord& record) const {
   if (const auto holder = holder_of_name(record.name); holder && *holder != record.id)
@@ -52,7 +66,10 @@ void Pins::release(Id id) {
 bool Pins::refresh(const records::Authority& authority) {
   std::vector<Id> stale;
   std::vector<Entry> renamed;
+  const bool has_new_format = !stores_bound_addresses_ && authority.has_reservations();
+  stores_bound_addresses_ |= has_new_format;
   for (const auto& [id, entry] : entries_) {
+    if (has_new_format && entry.provenance.is_address_bound) unsaved_.insert(id);
     const bool is_member = authority.check(entry.provenance) == records::Verdict::kValid &&
                            authority.permits(entry.provenance, entry.claim());
     const std::string name = authority.assigned_name(id).value_or(entry.enrolled_name);
@@ -64,7 +81,7 @@ bool Pins::refresh(const records::Authority& authority) {
   for (Entry& entry : renamed) {
     if (!holder_of_name(entry.name)) put(std::move(entry));
   }
-  return !stale.empty();
+  return !stale.empty() || (has_new_format && !unsaved_.empty());
 }
 
 const Pins::Entry* Pins::find(const Id& id) const {
@@ -82,12 +99,18 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
+// State for 0.4: it cannot read a row with the mark, so that is left out while a rollback is
+// possible. A pin that was loaded without it is released once its address is reserved, and returns
+// with the node's certificate.
 Pins::Rows Pins::take_unsaved() {
   Rows out;
   for (const Id& id : std::exchange(unsaved_, {})) {
     const Entry* entry = find(id);
-    out[kPinRowPrefix + id.text()] =
-        entry && entry->is_verified ? records::encode(*entry) : ByteVector();
+    ByteVector& row = out[kPinRowPrefix + id.text()];
+    if (!entry || !entry->is_verified) continue;
+    row = records::encode(*entry);
+    if (stores_bound_addresses_ && entry->provenance.is_address_bound)
+      row.push_back(kAddressBoundMark);
   }
   return out;
 }
@@ -95,7 +118,7 @@ Pins::Rows Pins::take_unsaved() {
 void Pins::load(const Rows& rows) {
   const auto is_pinned = [&](const Address& address) { return addresses_.contains(address); };
   for (const auto& [name, bytes] : rows) {
-    auto entry = records::decode<Entry>(bytes);
+    auto entry = decode_pin(bytes);
     if (!entry || contains(entry->provenance.id)) continue;
     const Id id = entry->provenance.id;
     if (holder_of_name(entry->name) || std::ranges::any_of(entry->addresses, is_pinned)) {

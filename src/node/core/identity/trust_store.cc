@@ -120,10 +120,13 @@ std::optional<Rejection> TrustStore::check_standing(const records::Provenance& f
                    "its access ended at " + rfc3339(end_of(from)) + "; an admin can extend it"};
 }
 
-// This node may only lack the binding. The code makes the hub respond with a proof.
 std::optional<Rejection> TrustStore::check_standing(const PeerRecord& record, Wall wall) const {
   if (auto rejection = check_standing(record.provenance, wall)) return rejection;
   if (authority_.permits(record.provenance, record.claim())) return std::nullopt;
+  if (!record.id.is_hub())
+    return Rejection{RejectCode::kAddressTaken,
+                     record.claim().ipv4.text() + " is reserved for another node"};
+  // This node may only lack the binding. The code makes the hub respond with a proof.
   return Rejection{RejectCode::kUnconfirmed,
                    "no admin has signed the hub's name and address; an admin can readmit it"};
 }

@@ -55,7 +55,7 @@ class TrustStore {
   }
   // Returns why the record set does not support the node at this time.
   std::optional<Rejection> check_standing(const records::Provenance& from, Wall wall) const;
-  // Also checks a hub's name and address.
+  // Also checks a hub's name and address, and that a peer has not taken a reserved address.
   std::optional<Rejection> check_standing(const PeerRecord& record, Wall wall) const;
   // Also checks the certificate's expiry and the pins.
   std::optional<Rejection> check(const PeerRecord& record, Wall wall) const;

@@ -83,6 +83,7 @@ struct Samples {
                          {false, true, {Address::v4(192, 0, 2, 53)}, "hub.example.net:7700"},
                          {Prefix::make(Address::v4(10, 66, 0, 0), 112)},
                          true});
+    add(admin, Reservation{{Address::v4(10, 66, 0, 10), Address::v4(10, 66, 0, 11)}});
   }
 
   /// Returns the record set of `self` with only the hub's membership.
