@@ -71,7 +71,9 @@ void reject_host_bits(const Value& value, std::vector<Problem>& problems) {
 }
 
 acl::NetworkPolicy read_policy(const Value& root, std::vector<Problem>& problems) {
-  check_keys(root, "a policy file", {"allow", "groups", "route", "dns", "test"}, problems);
+  check_keys(root, "a policy file", {"id", "allow", "groups", "route", "dns", "test"}, problems);
+  if (const Field* id = root.find("id"); id && id->value.type != ValueType::kString)
+    problems.push_back({id->at, Errc::kConfigValue, "expected the id as a string", ""});
   reject_host_bits(root, problems);
   acl::NetworkPolicy out{read_policy_rules(root, problems)};
   if (const Field* groups = root.find("groups")) out.groups = read_groups(*groups, problems);
@@ -143,6 +145,12 @@ Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string
         failures));
   }
   return policy;
+}
+
+std::optional<std::string> policy_file_id(std::string_view text) {
+  const auto root = parse_toml(text);
+  const Field* id = root ? root->find("id") : nullptr;
+  return id ? std::optional(id->value.text) : std::nullopt;
 }
 
 std::string policy_toml(const acl::NetworkPolicy& policy) {

@@ -11,6 +11,11 @@ namespace ginnel::config {
 Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path = "-",
                                               const acl::MemberLookup& lookup = {});
 
+// The `id` in a file that load_policy() accepts, which names the policy that it was edited from.
+std::optional<std::string> policy_file_id(std::string_view text);
+// The id of the policy of a network that has never had one.
+inline constexpr std::string_view kNoPolicyId = "none";
+
 // Returns a file that load_policy() turns into the same policy.
 std::string policy_toml(const acl::NetworkPolicy& policy);
 

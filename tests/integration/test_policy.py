@@ -1,4 +1,5 @@
 """The policy file through the CLI and the library, and its routes on a real kernel."""
+import json
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,38 @@ def test_bad_input_changes_nothing(hub):
     assert hub.run("policy", "show") == before
     hub.stop()
     assert "2 tests passed" in hub.run("policy", "check", "-", input=before), "bob's tag is unknown offline"
+
+
+def test_stale_file_is_refused(hub):
+    def apply(text, *flags):
+        return hub.call("policy", "apply", "-", *(flags or ["--confirm"]), input=text)
+
+    def edited(name):
+        shown = hub.run("policy", "show")
+        return shown + ("" if "[dns.records]" in shown else "[dns.records]\n") + f'{name} = ["192.0.2.1"]\n'
+
+    def assert_stale(text):
+        before = hub.run("policy", "show", "--json")
+        assert "has changed since" in hub.call("policy", "diff", "-", input=text).stderr
+        assert "E_CONFLICT" in apply(text).stderr
+        assert json.loads(hub.run("policy", "show", "--json"))["id"] == json.loads(before)["id"]
+
+    ann, ben = edited("ann"), edited("ben")  # before the network has any policy
+    assert apply(ann, "--trial", "1h").returncode == 0
+    assert_stale(ben)
+    ben = edited("ben")
+    hub.run("policy", "confirm")
+    assert apply(ben).returncode == 0, "a confirmation changes nothing"
+    assert apply(ben).returncode == 0, "nor does a repetition"
+    assert_stale(ann)
+
+    cy = edited("cy")
+    assert apply(OPEN, "--trial", "1h").returncode == 0, "it has no id"
+    assert_stale(cy)
+    hub.run("policy", "rollback")
+    assert apply(cy).returncode == 0
+    assert all(f"\n{name} = " in hub.run("policy", "show") for name in ("ann", "ben", "cy"))
+    assert apply("id = 7\n" + OPEN).returncode == 7
 
 
 def test_names_need_approval(hub):

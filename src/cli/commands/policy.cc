@@ -59,8 +59,12 @@ std::string render_policy(const doc::Policy& policy) {
   out += target.empty()
              ? "# names are not published on this host: no TUN device, or dns.names is off\n"
              : "# names are published in " + target + "\n";
-  out += warning_lines(policy.warnings, "# ") + stale_export_lines(policy.stale_exports, "# ") +
-         "\n" + policy.toml;
+  out += warning_lines(policy.warnings, "# ") + stale_export_lines(policy.stale_exports, "# ");
+  if (!policy.toml.empty()) {
+    out += "\nid = \"" + (policy.id.empty() ? std::string(config::kNoPolicyId) : policy.id) +
+           "\"  # `policy apply` refuses this file if the policy has changed since\n";
+  }
+  out += "\n" + policy.toml;
   if (policy.own.empty()) return out;
   return out + "\n# traffic to and from this node must also match a rule in its ginnel.toml:\n" +
          rules_toml(policy.own, "# ");
@@ -242,7 +246,8 @@ std::vector<Command> policy_commands() {
                               .description = "apply without rollback, even if it locks you out"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitConfig},
        .run = run_policy_apply,
-       .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, or fails its tests. "
+       .notes = "Changes nothing if FILE (- for stdin) is empty or invalid, fails its tests, or "
+                "has the id of a policy that has since changed. "
                 "See `ginnel policy check --help` for the format.",
        .conflicts = {{"--trial", "--confirm"}}},
       {.name = "policy confirm",
@@ -270,7 +275,7 @@ std::vector<Command> policy_commands() {
        .exits = {kExitFailed, kExitNotRunning, kExitPermission},
        .run = run_policy_show,
        .notes = "Warns about settings that have no effect on this host. The output is valid input "
-                "for `ginnel policy apply`."},
+                "for `ginnel policy apply`, and has the policy's id."},
       {.name = "policy test",
        .synopsis = "FROM TO WHAT",
        .summary = "Check the name, route and rule for a connection",

@@ -130,6 +130,38 @@ Result<acl::NetworkPolicy, Error> requested_policy(node::Node& node,
   return Fail(Error{tested.error().code, tested.error().text, hints::kApproveNameOrRevoke});
 }
 
+// Fails if the file was edited from another policy than the one in effect. A confirmation or a
+// rollback signs the same contents under a new id, so it is the contents that are compared.
+Result<void, Error> check_base(const node::Node& node, const doc::PolicyFileRequest& request,
+                               const acl::NetworkPolicy& requested) {
+  const node::NetworkRules& network = node.access().network();
+  const auto id = config::policy_file_id(*request.toml);
+  // While the policy is lost or unreadable, a saved file is the way to replace it.
+  if (!id || network.denies_all()) return {};
+  const auto is_in_effect = [&](const acl::NetworkPolicy& policy) {
+    return config::policy_toml(policy) == config::policy_toml(network.policy());
+  };
+  if (is_in_effect(requested) || (*id == config::kNoPolicyId && is_in_effect({}))) return {};
+  for (const records::RecordPtr& record : node.authority().all<records::Policy>()) {
+    if (records::short_id(record->hash) == *id && is_in_effect(record->as<records::Policy>()))
+      return {};
+  }
+  for (const records::RecordPtr& record : node.authority().all<records::PendingPolicy>()) {
+    if (records::short_id(record->hash) == *id &&
+        is_in_effect(record->as<records::PendingPolicy>().policy))
+      return {};
+  }
+  const records::RecordPtr& current = network.in_effect();
+  const std::string change = current ? "it is now " + records::short_id(current->hash) +
+                                           ", signed by " +
+                                           records::signer_name(node.authority(), current->signer) +
+                                           " at " + rfc3339(records::to_wall(current->time))
+                                     : "the network now has none";
+  return Fail(Error{Errc::kConflict, "the policy has changed since this file was made; " + change,
+                    "repeat your change in the current policy, or delete the file's id to "
+                    "overwrite that policy"});
+}
+
 // A negative value must not be rounded to 0, which disables the rollback.
 std::chrono::seconds trial_seconds(Nanoseconds trial) {
   return trial < 0s ? -1s : std::chrono::ceil<std::chrono::seconds>(trial);
@@ -190,6 +222,8 @@ Result<doc::PolicyDiff, Error> diff_policy(node::Node& node,
   const auto approvals = node.admin().plan_approvals(*policy);
   out.approved = approval_rows(approvals);
   warn_of_unbound_names(node, *policy, out.warnings, approvals);
+  if (auto base = check_base(node, request, *policy); !base)
+    out.warnings.push_back(base.error().text);
   if (node.access().network().rollback_at())
     out.warnings.push_back("compared with a policy that is pending confirmation");
   if (const auto closed = node.replication().incompleteness()) out.warnings.push_back(closed->text);
@@ -202,6 +236,7 @@ Result<doc::PolicyChange, Error> apply_policy(node::Node& node,
     return Fail(allowed.error());
   const auto policy = requested_policy(node, request);
   if (!policy) return Fail(policy.error());
+  if (auto base = check_base(node, request, *policy); !base) return Fail(base.error());
   const auto trial = trial_seconds(request.trial.value_or(kDefaultRollbackTimeout));
   const auto approvals = node.admin().plan_approvals(*policy);
   auto out =
