@@ -11,6 +11,26 @@
 #include "store/signing_key_file.h"
 
 namespace ginnel::cli {
+namespace {
+
+// Empty for an ordinary peer or a WireGuard client.
+std::string consequences_of(const doc::RevocationPlan::Target& target, bool is_retirement) {
+  const std::string subject = target.name + " ";
+  std::string out;
+  if (target.hub) out += subject + "is a hub\n";
+  if (target.store && !is_retirement)
+    out += subject + "holds the key-value store, which then needs `ginnel kv restore`\n";
+  return out +
+         names_line(target.unconfirmed,
+                    subject + "alone vouches for these nodes, which lose access") +
+         names_line(target.admitted,
+                    "retiring " + target.name + " would admit these unconfirmed nodes") +
+         names_line(target.wg_clients,
+                    subject + "is the gateway of these WireGuard clients, which lose access") +
+         names_line(target.routes, subject + "is a router for");
+}
+
+}  // namespace
 
 // Standard input may be carrying a file, so this opens the terminal itself.
 Result<std::string, Error> prompt_passphrase(const Context& context, const std::string& prompt) {
@@ -49,6 +69,33 @@ Result<std::string, Error> AdminClient::post(const char* target, doc::Field requ
   if (!entered) return Fail(entered.error());
   credentials_.passphrase = *entered;
   return send();
+}
+
+Result<doc::RevocationPlan, Error> review_revocation(Context& context, const Arguments& arguments,
+                                                     AdminClient& admin,
+                                                     const doc::RevocationPlanRequest& request) {
+  auto plan = doc::decode_response<doc::RevocationPlan>(admin.post("/v1/revoke/plan", request));
+  // For 0.4: until it restarts, an upgraded host runs a daemon that cannot look first. A stolen
+  // node must be revocable even so, but only one at a time.
+  if (!plan && plan.error().text.starts_with("the daemon does not support") &&
+      request.peers.size() <= 1) {
+    doc::RevocationPlan unchecked;
+    for (const std::string& peer : request.peers) unchecked.targets.emplace_back().id = peer;
+    return unchecked;
+  }
+  if (!plan || arguments.has("--yes")) return plan;
+  std::string text;
+  std::vector<std::string> names;
+  for (const auto& target : plan->targets) {
+    const std::string consequences = consequences_of(target, request.retire);
+    if (!consequences.empty()) names.push_back(target.name);
+    text += consequences;
+  }
+  if (names.empty()) return plan;
+  if (!arguments.json) context.err << sanitize_text(context, text);
+  return Fail(Error{Errc::kUsage,
+                    "nothing was revoked, because other nodes depend on " + join_text(names, ", "),
+                    "a revocation is permanent; to proceed, repeat with --yes"});
 }
 
 std::string names_line(const std::vector<std::string>& names, const std::string& title) {

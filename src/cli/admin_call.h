@@ -40,6 +40,12 @@ Outcome show_as_admin(Context& context, const Arguments& arguments, const char* 
   return show_response<Document>(context, arguments, response, render);
 }
 
+// Has the daemon validate a revocation, and returns what it covers. If other nodes depend on any of
+// that, and --yes is missing, prints the consequences and fails with kUsage.
+Result<doc::RevocationPlan, Error> review_revocation(Context& context, const Arguments& arguments,
+                                                     AdminClient& admin,
+                                                     const doc::RevocationPlanRequest& request);
+
 // A line with `title` and the names, or nothing if there are none.
 std::string names_line(const std::vector<std::string>& names, const std::string& title);
 

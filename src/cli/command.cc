@@ -100,7 +100,8 @@ Result<void, Error> check_combination(const Command& command, const Arguments& a
     if (!has(flag)) continue;
     if (!arguments.positional.empty()) return conflict(flag, arguments.positional.front());
     for (const auto& other : arguments.flags) {
-      if (other.first != flag) return conflict(flag, other.first);
+      // Any action may need a confirmation.
+      if (other.first != flag && other.first != "--yes") return conflict(flag, other.first);
     }
   }
   // Without the separator, CMD would lose the flags that ginnel also has, such as --json.

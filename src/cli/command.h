@@ -72,7 +72,7 @@ struct Command {
   std::string_view notes = {};
   // Pairs of mutually exclusive flags, which may include --json.
   std::vector<std::pair<std::string_view, std::string_view>> conflicts = {};
-  // Flags that select another action, to which no other flag or argument of the command applies.
+  // Flags that select another action, to which no argument and no other flag but --yes applies.
   std::vector<std::string_view> standalone = {};
 
   // The number of arguments follows from the synopsis: [A] is optional, and A… may be repeated.

@@ -465,13 +465,26 @@ TEST_F(CommandTest, PingCountIsBoundedWithoutTerminal) {
             "POST /v1/ping {\"peer\":\"bob\",\"interval\":1.0,\"until_direct\":false}\n");
 }
 
+TEST_F(CommandTest, RevokesOneNodeAtATimeThroughADaemonOfThePreviousRelease) {
+  serve([this](const local_api::Request& r, const local_api::Responder& responder) {
+    if (r.target != "/v1/revoke")
+      return responder.fail({Errc::kUsage, "the daemon does not support POST " + r.target, ""});
+    record(r);
+    responder.ok(R"({"v":1,"id":"C1","name":"bob"})");
+  });
+  EXPECT_EQ(ginnel({"revoke", "bob", "carol"}).exit, 2);
+  EXPECT_EQ(ginnel({"revoke", "bob"}).out, "revoked bob C1\n");
+  EXPECT_EQ(request_log(), "POST /v1/revoke {\"peer\":\"bob\"}\n");
+}
 TEST_F(CommandTest, RevokeWarnsAboutValidToken) {
-  respond_with(R"({"v":1,"id":"C1","name":"bob","open_token":{"id":"7f25","left":1}})");
+  // The same document serves as the plan and as the result.
+  const std::string bob = R"({"v":1,"targets":[{"id":"C1"}],"id":"C1","name":"bob","open_token":)";
+  respond_with(bob + R"({"id":"7f25","left":1}})");
   EXPECT_EQ(ginnel({"revoke", "bob"}).out,
             "revoked bob C1\n"
             "its join token is still valid (1 use left): `ginnel invite --cancel 7f25`\n");
   server_.reset();
-  respond_with(R"({"v":1,"id":"C1","name":"bob","open_token":null})");
+  respond_with(bob + "null}");
   EXPECT_EQ(ginnel({"revoke", "bob"}).out, "revoked bob C1\n");
 }
 TEST_F(CommandTest, NodesShowsEnrollmentDetails) {

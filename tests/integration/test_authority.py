@@ -151,7 +151,7 @@ def test_end_dates_and_offboarding(net):
     for text in ("still has devices: laptop, phone, tablet", "still has tokens", "ginnel revoke --owner ann"):
         assert text in report
 
-    result = admin.call("revoke", "--owner", "ann")
+    result = admin.call("revoke", "--owner", "ann", "--yes")
     assert result.returncode == 1
     for text in ("nodes: laptop", "phone", "tablet", "canceled tokens", "ginnel admin remove laptop"):
         assert text in result.stdout
@@ -369,7 +369,8 @@ def test_stolen_hub_with_a_spent_token(net):
         intruder = net.start("intruder", second)
     wait_for("the intruder has access", lambda: reaches(intruder, "bob") and entry(net.admin, "intruder"))
 
-    assert "intruder" in net.admin.run("revoke", "hub-b")
+    assert "which lose access: intruder\n" in net.admin.call("revoke", "hub-b").stderr
+    assert "intruder" in net.admin.run("revoke", "--yes", "hub-b")
     assert "unconfirmed nodes: intruder" in net.admin.call("revoke", "--retire", "hub-b").stderr
     assert entry(net.admin, "intruder")["state"] == "unconfirmed"
     wait_for("bob drops the thief", lambda: not knows(bob, "intruder") and not knows(bob, "hub-b"))
@@ -382,10 +383,39 @@ def test_stolen_hub_with_a_spent_token(net):
     assert not entry(net.admin, "hub-b")
 
 
+def test_revoke_looks_first(net):
+    def refusal(*arguments):
+        before = net.admin.run("audit", "--admin", "admin", "--json")
+        result = net.admin.call(*arguments)
+        assert result.returncode != 0 and not result.stdout, arguments
+        assert net.admin.run("audit", "--admin", "admin", "--json") == before, arguments
+        return result.stderr
+
+    join(net.admin, "pc")
+    net.start("gateway", net.admin.run("invite", "--owner", "ann"))
+    wait_for("the enrollments", lambda: entry(net.admin, "pc") and knows(net.admin, "gateway"))
+    net.admin.run("wg", "export", "phone", "--via", "gateway", "--endpoint", "vpn.example.org:7700")
+    for mode in ([], ["--retire"]):
+        assert "no peer named typo" in refusal("revoke", "--yes", *mode, "pc", "phone", "typo")
+        assert "cannot revoke itself" in refusal("revoke", "--yes", *mode, "hub-b", "admin")
+        assert "the last hub" in refusal("revoke", "--yes", *mode, "pc", "hub-b", "hub-a")
+        assert "hub-b is a hub" in refusal("revoke", *mode, "pc", "hub-b")
+    assert "holds the key-value store" in refusal("revoke", "hub-a")
+    token = entry(net.admin, "gateway")["token"]
+    for command in (["revoke", "gateway"], ["revoke", "--owner", "ann"], ["invite", "--cancel", token, "--revoke-nodes"]):
+        assert "WireGuard clients, which lose access: phone" in refusal(*command)
+    net.admin.run("kv", "put", "a", "1")
+    assert "kv move" in refusal("revoke", "--retire", "--yes", "pc", "hub-a")
+
+    assert net.admin.run("revoke", "pc", "pc").count("revoked pc") == 1
+    net.admin.run("revoke", "--owner", "ann", "--yes")
+    assert entry(net.admin, "gateway")["state"] == "revoked"
+
+
 def test_stolen_first_hub(net):
     alice = net.start("alice")
     wait_for("hub-b sees the enrollment", lambda: entry(net.hub_b, "alice"))
-    assert "unconfirmed" not in net.admin.run("revoke", "hub-a")
+    assert "unconfirmed" not in net.admin.run("revoke", "--yes", "hub-a")
     net.admin.run("hub", "recover", "hub-b", "--yes")
     wait_for("hub-b is Master", lambda: master_name(alice) == "hub-b")
     assert reaches(alice, "admin") and online_hubs(alice) == {"hub-b"}
@@ -399,7 +429,7 @@ def test_retiring_a_hub_changes_no_access(net):
     wait_for("the laptop has access", lambda: allows(net.admin, "laptop"))
     laptop.stop()
     net.admin.run("nodes", "set", "laptop", "--del", "role")
-    net.admin.run("revoke", "--retire", "hub-a")
+    net.admin.run("revoke", "--retire", "--yes", "hub-a")
     wait_for("hub-b takes over", lambda: master_name(net.hub_b) == "hub-b")
     net.hub_a.stop()
 
@@ -453,7 +483,7 @@ def test_stolen_admin_key(net):
     bad_token = thief.run("invite", "--uses", "2", "--tag", "role=ops")
     intruder = net.start("intruder", bad_token)
     for command in ("nodes set bob role=ops", "nodes set db --name loot", "policy apply - --confirm", "revoke alice",
-                    "revoke hub-b"):
+                    "revoke --yes hub-b"):
         thief.run(*command.split(), input='allow = "all"')
     wait_for("the damage", lambda: allows(db, "rescue") and online_hubs(db) == {"hub-a"} and alice.health("E_REVOKED"))
 
@@ -501,7 +531,7 @@ def test_thief_replaces_every_hub(net):
     add_hub(thief, "rogue")
     wait_for("the thief's hub", lambda: all("rogue" in online_hubs(node) for node in (alice, thief)))
     for name in ("hub-b", "hub-a"):
-        thief.run("revoke", name)
+        thief.run("revoke", "--yes", name)
     wait_for("the takeover", lambda: online_hubs(alice) == {"rogue"})
     net.hub_a.run("admin", "remove", "admin", "--last-good", last_good, "--yes", *net.root)
     wait_for("the hubs are back", lambda: online_hubs(alice) == {"hub-a", "hub-b"}, TIMEOUT)

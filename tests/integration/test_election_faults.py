@@ -56,7 +56,7 @@ def time_revocation(cluster):
     """Revokes the last peer. Returns the seconds until all its sessions are closed, or None on timeout."""
     *others, revoked = cluster.peers
     started_at = time.monotonic()
-    cluster.hubs[0].run("revoke", revoked.name)
+    cluster.hubs[0].run("revoke", "--yes", revoked.name)
     evicted = wait_until(lambda: all(node.peer_status(revoked).get("state", "down") != "online"
                                      for node in others + cluster.hubs))
     return time.monotonic() - started_at if evicted else None

@@ -97,7 +97,7 @@ def test_hub_reports_a_lost_gateway_while_it_has_clients(lab):
     assert f", offline\nits gateway {gateway} is down\n" in lab.hub.cli("why", "phone")
     lab.laptop.up()
     wait_for("the error clears", lambda: not problem())
-    lab.hub.cli("revoke", gateway)
+    lab.hub.cli("revoke", "--yes", gateway)
     wait_for("the orphan is reported", lambda: "no longer a member" in problem().get("text", ""))
     for command in (["why", "phone"], ["policy", "test", "phone", "hub", "icmp"], ["policy", "test", "hub", "phone", "icmp"]):
         with pytest.raises(NodeFailed, match="(?s)gateway is no longer a member.*wg export phone --replace --via"):

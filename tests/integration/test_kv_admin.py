@@ -164,10 +164,10 @@ def test_retiring_a_hub_does_not_strand_the_store(cluster, workdir):
     kv(first, "move", "hub-2")
     fails(first, "no longer serves", "hub", "backup", f"{workdir}/backup")
     assert kv(second, "get", "a") == "1"
-    fails(first, "kv move", "revoke", "--retire", "hub-2")
+    fails(first, "kv move", "revoke", "--retire", "--yes", "hub-2")
     fails(second, "kv move", "leave", "--forget")
     kv(first, "del", "a")
-    first.run("revoke", "--retire", "hub-2")
+    first.run("revoke", "--retire", "--yes", "hub-2")
     assert contents(cluster.peers[0]) == {}
 
 

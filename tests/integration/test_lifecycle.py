@@ -162,7 +162,7 @@ def test_clients_of_a_replaced_gateway_can_be_exported_again(hub):
     assert wait_until(lambda: f"Address = {address}/32" in hub.call(*EXPORT, "phone", "--via", "db", "--replace").stdout)
     assert "orphaned" not in hub.run("nodes") and "wg export phone --replace via db" in hub.run("audit")
     token = next(node["token"] for node in json.loads(hub.run("nodes", "--json"))["nodes"] if node["name"] == "db")
-    hub.run("invite", "--cancel", token, "--revoke-nodes")
+    hub.run("invite", "--cancel", token, "--revoke-nodes", "--yes")
     assert "orphaned" in hub.run("nodes")
 
 

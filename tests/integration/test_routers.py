@@ -5,7 +5,7 @@ import pytest
 
 from support.host_lab import (CAFE, EVERYTHING, EXIT_ANSWER, FORWARDING, HUB, LAPTOP, OFFICE, PRINTER, WEB, Lab,
                               assert_reaches, configure, in_mounts_of)
-from support.mesh import Node
+from support.mesh import Node, NodeFailed
 from support.polling import wait_for
 from support.probes import can_ping, observed_source, query_dns, route_states
 
@@ -198,7 +198,9 @@ def test_router_that_is_revoked_or_down(lab):
     lab.attach(router, 2)
     laptop.cli("route", "accept", subnet)
     assert_reaches(laptop.ns, address)
-    hub.cli("revoke", "gw")
+    with pytest.raises(NodeFailed, match="gw is a router for: "):
+        hub.cli("revoke", "gw")
+    hub.cli("revoke", "--yes", "gw")
     router.stop()
     wait_for("the route is withdrawn", lambda: "active" not in route_states(laptop, subnet).values())
     router = start_router("second")
@@ -241,7 +243,7 @@ def test_stale_rules_are_warnings_of_their_node(lab):
     wait_for("both advertise", lambda: len(route_states(laptop, OFFICE[0])) == 2)
     laptop.cli("route", "accept", OFFICE[0], "--via", "hub", "--via", "standby")
     laptop.cli("route", "accept", "10.99.0.0/24", "--via", "hub")
-    hub.cli("revoke", "standby")
+    hub.cli("revoke", "--yes", "standby")
     wait_for("both rules are reported", lambda: "accepts 10.99.0.0/24" in health(laptop)
              and f"standby was revoked -> ginnel route accept {OFFICE[0]} --via standby --via " in health(laptop))
     wait_for("the hub has the report", lambda: "10.99.0.0/24" in hub.cli("nodes"))

@@ -146,7 +146,7 @@ class Administration:
 
     def revoke(self, guest, admin):
         self.revoked.add(guest.identity()[0])
-        admin.cli("revoke", guest.name)
+        admin.cli("revoke", "--yes", guest.name)
         self.verify_records()
         eventually(f"{guest.name} learns of its revocation", lambda: "E_REVOKED" in guest.health_codes())
         for node in (self.network.alice, self.network.bob):

@@ -1,4 +1,7 @@
 // revoke, completion, version, help.
+#include <set>
+
+#include "base/problem_ids.h"
 #include "cli/admin_call.h"
 #include "cli/commands/kv_move.h"
 #include "cli/help/completion.h"
@@ -70,7 +73,10 @@ std::string offboarded_text(const doc::Offboarded& result) {
 
 Outcome offboard_owner(Context& context, const Arguments& arguments) {
   const doc::OffboardRequest request{.owner = arguments.get("--owner")};
-  const auto response = AdminClient(context, arguments).post("/v1/offboard", request);
+  AdminClient admin(context, arguments);
+  if (auto plan = review_revocation(context, arguments, admin, {.owner = request.owner}); !plan)
+    return Fail(plan.error());
+  const auto response = admin.post("/v1/offboard", request);
   const auto result =
       print_response<doc::Offboarded>(context, arguments, response, offboarded_text);
   if (!result) return Fail(result.error());
@@ -84,23 +90,39 @@ std::string retired_text(const doc::Revoked& revoked) {
   return out + "\n" + dependents_text(revoked);
 }
 
-Result<std::string, Error> retire_peer(Context& context, const Arguments& arguments,
-                                       AdminClient& admin, const std::string& peer) {
-  const doc::RetireRequest request{.peer = peer, .yes = arguments.has("--yes")};
-  const auto retired = admin.post("/v1/retire", request);
-  if (retired || retired.error().code != Errc::kConflict) return retired;
-  const auto moved = move_empty_store(context, arguments, admin);
+// The hub that holds the store cannot retire. That must show before any other node is revoked.
+Result<void, Error> vacate_store(Context& context, const Arguments& arguments, AdminClient& admin,
+                                 const doc::RevocationPlan& plan) {
+  const auto holder = std::ranges::find(plan.targets, true, &doc::RevocationPlan::Target::store);
+  if (holder == plan.targets.end()) return {};
+  std::set<std::string> retiring;
+  for (const auto& target : plan.targets) retiring.insert(target.id);
+  const auto moved = move_empty_store(context, arguments, admin, retiring);
   if (!moved) return Fail(moved.error());
-  return *moved ? admin.post("/v1/retire", request) : retired;
+  if (*moved) return {};
+  return Fail(Error{Errc::kConflict,
+                    "cannot retire " + holder->name + ": it holds the key-value store",
+                    hints::kMoveStoreFirst});
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
   AdminClient admin(context, arguments);
   const bool retires = arguments.has("--retire");
-  for (const std::string& peer : arguments.positional) {
-    const auto response = retires ? retire_peer(context, arguments, admin, peer)
-                                  : admin.post("/v1/revoke", doc::PeerRequest{peer});
+  auto plan = review_revocation(context, arguments, admin,
+                                {.peers = arguments.positional, .retire = retires});
+  if (!plan) return Fail(plan.error());
+  if (retires) {
+    if (auto done = vacate_store(context, arguments, admin, *plan); !done)
+      return Fail(done.error());
+  }
+  // Only a hub can still fail, by not handing over its vote, so the hubs go first.
+  std::ranges::stable_sort(plan->targets, std::greater(), &doc::RevocationPlan::Target::hub);
+  // The Id is used, because each revocation can change what a later name refers to.
+  for (const auto& target : plan->targets) {
+    const doc::RetireRequest retirement{.peer = target.id, .yes = arguments.has("--yes")};
+    const auto response = retires ? admin.post("/v1/retire", retirement)
+                                  : admin.post("/v1/revoke", doc::PeerRequest{target.id});
     const Outcome done = show_response<doc::Revoked>(context, arguments, response,
                                                      retires ? retired_text : revoked_text);
     if (!done) return done;
@@ -145,22 +167,23 @@ std::vector<Command> revoke_commands() {
       {.name = "revoke",
        .synopsis = "PEER…",
        .summary = "Permanently revoke a node, client or owner (admin)",
-       .examples = {"ginnel revoke bob", "ginnel revoke --retire web-1 hub-a",
+       .examples = {"ginnel revoke bob", "ginnel revoke --retire --yes web-1 hub-a",
                     "ginnel revoke --owner alice"},
        .groups =
            {{.title = "Reason",
              .flags = {{.name = "--retire",
                         .description = "it was not stolen: unlist a peer and free its name, or "
                                        "confirm all nodes of a hub"},
-                       {.name = "--yes",
-                        .description =
-                            "with --retire, confirm the nodes of a hub that is already revoked"},
+                       {.name = "--yes", .description = "proceed for a hub, a gateway or a router"},
                        {.name = "--owner",
                         .value = "NAME",
                         .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_revoke,
        .notes =
+           "Checks all names before it revokes any. For a hub, a gateway or a router, it only "
+           "shows "
+           "the consequences unless --yes is given. "
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
            "command warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. "
            "Reusing its name takes `ginnel invite --name NAME`. Revoking a hub leaves the nodes "

@@ -234,12 +234,11 @@ Result<std::uint64_t, Error> lower_fence(Context& context, const Arguments& argu
 }
 
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
-                                     AdminClient& admin) {
+                                     AdminClient& admin, const std::set<std::string>& retiring) {
   const auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=0"});
   if (!status) return Fail(status.error());
   for (const doc::Hub& hub : status->hubs) {
-    if (hub.state != PeerState::kOnline) continue;
-    if (status->kv && hub.name == status->kv->hub) continue;
+    if (hub.state != PeerState::kOnline || retiring.contains(hub.id.text())) continue;
     StoreTransfer transfer(context, arguments, admin);
     if (auto done = transfer.plan(hub.id.text()); !done) return Fail(done.error());
     if (const auto state = transfer.inspect_source(); !state || !state->ok() || state->has_more)

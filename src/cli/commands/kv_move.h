@@ -1,5 +1,7 @@
 // The admin operations on the store: kv move, kv restore and kv put --reset-fence.
 #pragma once
+#include <set>
+
 #include "cli/admin_call.h"
 
 namespace ginnel::cli {
@@ -7,10 +9,10 @@ namespace ginnel::cli {
 Command kv_move_command();
 Command kv_restore_command();
 
-// Moves the store to any other hub if it holds no keys, so that a network that does not use it can
-// retire its first hub with one command. Returns false otherwise.
+// Moves the store to any hub whose Id is not in `retiring` if it holds no keys, so that a network
+// that does not use it can retire its first hub with one command. Returns false otherwise.
 Result<bool, Error> move_empty_store(Context& context, const Arguments& arguments,
-                                     AdminClient& admin);
+                                     AdminClient& admin, const std::set<std::string>& retiring);
 
 // Resets the fencing token of the key in `arguments`, unless that was written after `request_id`
 // was created. Returns the revision.

@@ -160,7 +160,7 @@ Outcome run_init(Context& context, const Arguments& arguments) {
 
 Outcome cancel_invite(Context& context, const Arguments& arguments) {
   for (const auto& [flag, values] : arguments.flags) {
-    if (flag != "--cancel" && flag != "--revoke-nodes")
+    if (flag != "--cancel" && flag != "--revoke-nodes" && flag != "--yes")
       return Fail(usage("invite", "--cancel cannot be combined with " + flag));
   }
   const doc::CancelInviteRequest request{.id = arguments.get("--cancel"),
@@ -168,11 +168,18 @@ Outcome cancel_invite(Context& context, const Arguments& arguments) {
   const auto render = [](const doc::CancelledInvite& invite) {
     return "cancelled " + invite.id + "\n" + names_line(invite.revoked, "revoked its nodes");
   };
-  return show_as_admin<doc::CancelledInvite>(context, arguments, "/v1/invite/cancel", request,
-                                             render);
+  AdminClient admin(context, arguments);
+  if (request.revoke_nodes) {
+    if (auto plan = review_revocation(context, arguments, admin, {.token = request.id}); !plan)
+      return Fail(plan.error());
+  }
+  return show_response<doc::CancelledInvite>(context, arguments,
+                                             admin.post("/v1/invite/cancel", request), render);
 }
 
 Outcome run_invite(Context& context, const Arguments& arguments) {
+  if (arguments.has("--yes") && !arguments.has("--revoke-nodes"))
+    return Fail(usage("invite", "--yes requires --revoke-nodes"));
   if (arguments.has("--list"))
     return show<doc::Invites>(context, arguments, {"GET", "/v1/invites"}, render_invites);
   if (arguments.has("--cancel")) return cancel_invite(context, arguments);
@@ -551,7 +558,9 @@ std::vector<Command> setup_commands() {
                         .value = "ID",
                         .description = "cancel a token; enrolled nodes are not affected"},
                        {.name = "--revoke-nodes",
-                        .description = "with --cancel, also revoke every node that it enrolled"}}}},
+                        .description = "with --cancel, also revoke every node that it enrolled"},
+                       {.name = "--yes",
+                        .description = "even if they include a gateway or a router"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_invite,
        .lost_output_hint = "the token was not delivered and is void; run `ginnel invite` again",

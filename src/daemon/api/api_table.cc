@@ -25,6 +25,8 @@ constexpr auto kPeerFields = std::to_array<std::pair<std::string_view, std::stri
     {"/v1/wg/export", "name"},
     {"/v1/wg/export", "via"},
     {"/v1/revoke", "peer"},
+    // The plan must find the same nodes as the revocation.
+    {"/v1/revoke/plan", "peers"},
     {"/v1/policy/test", "from"},
     {"/v1/policy/test", "to"},
 });
@@ -161,6 +163,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/invite/cancel", kAdmin, sign<admin::cancel_invite>},
       {"POST", "/v1/wg/export", kAdmin, serve<&WgClientApi::add_client>},
       {"POST", "/v1/revoke", kAdmin, sign<admin::revoke>},
+      {"POST", "/v1/revoke/plan", kAdmin, sign<admin::plan_revocation>, kUnlogged},
       {"POST", "/v1/retire", kAdmin, sign<admin::retire>},
       {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
       {"GET", "/v1/level", kReadOnly, administer<&AdminApi::survey<admin::show_level>>},

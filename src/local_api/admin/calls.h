@@ -15,6 +15,9 @@ namespace ginnel::admin {
 Result<doc::NewToken, Error> invite(node::Node& node, const doc::InviteRequest& request);
 Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,
                                                   const doc::CancelInviteRequest& request);
+// Signs nothing. Fails if one of `peers` cannot be revoked.
+Result<doc::RevocationPlan, Error> plan_revocation(node::Node& node,
+                                                   const doc::RevocationPlanRequest& request);
 Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request);
 Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardRequest& request);
 Result<doc::Revoked, Error> retire(node::Node& node, const doc::RetireRequest& request);

@@ -1,5 +1,6 @@
 // The calls that sign with the admin key.
 
+#include "base/join_text.h"
 #include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "io/clock.h"
@@ -144,22 +145,23 @@ Result<void, Error> hand_over_election(node::Node& node, const std::string& hub)
   if (!vote || vote->as<records::Vote>().participates) {
     if (auto done = node.admin().set_vote(now, hub, false); !done) return Fail(done.error());
   }
+  const std::string name = name_of(node, demotion->id);
   return Fail(Error{Errc::kWouldBlock,
-                    "cannot retire " + hub + ": no hub has taken over its vote",
+                    "cannot retire " + name + ": no hub has taken over its vote",
                     hints::kHandOverVote,
-                    {hub}});
+                    {name}});
 }
 
-// The unconfirmed peers that have a lease from `hub`, separated by commas.
-std::string stranded_names(const records::Registry& registry, const Id& hub) {
+// The unconfirmed peers that have a lease from `hub`.
+std::vector<std::string> stranded_names(const records::Registry& registry, const Id& hub) {
   const auto is_from_hub = [&](const records::Membership& lease) {
     return lease.provenance().issuer == hub;
   };
-  std::string out;
+  std::vector<std::string> out;
   for (const records::Member& member : registry.members()) {
     if (member.verdict == records::Verdict::kUnconfirmed && !member.id.is_hub() &&
         std::ranges::any_of(registry.leases_of(member.membership), is_from_hub))
-      out += (out.empty() ? "" : ", ") + member.name;
+      out.push_back(member.name);
   }
   return out;
 }
@@ -169,7 +171,7 @@ Result<doc::Revoked, Error> retire_hub(node::Node& node, const doc::RetireReques
   // A revoked or unconfirmed hub may have enrolled a thief's nodes.
   const bool is_distrusted = !node.authority().is_hub(hub);
   if (is_distrusted) {
-    const std::string stranded = stranded_names(node.registry(), hub);
+    const std::string stranded = join_text(stranded_names(node.registry(), hub), ", ");
     if (stranded.empty()) return revoke_with(node, request.peer, {.is_unlisted = true});
     if (!request.yes)
       return Fail(
@@ -180,6 +182,43 @@ Result<doc::Revoked, Error> retire_hub(node::Node& node, const doc::RetireReques
   if (auto checked = node.admin().check_retirement(hub); !checked) return Fail(checked.error());
   if (auto done = hand_over_election(node, request.peer); !done) return Fail(done.error());
   return revoke_with(node, request.peer, {.is_unlisted = is_distrusted, .is_retirement = true});
+}
+
+// The members that an offboarding, or the cancellation of a token with its nodes, would revoke.
+std::vector<Id> members_covered_by(const node::Node& node,
+                                   const doc::RevocationPlanRequest& request) {
+  std::vector<Id> out;
+  for (const records::Member& member : node.registry().members()) {
+    const records::Provenance from = member.membership.provenance();
+    const bool is_covered = request.owner.empty()
+                                ? records::short_id(from.invitation) == request.token
+                                : node.authority().tenure_of(from).owner.name == request.owner;
+    // Both calls refuse to revoke a hub or this node, and explain that themselves.
+    if (is_covered && (member.id == node.self().id || node.authority().is_hub(member.id)))
+      return {};
+    if (is_covered && member.verdict <= records::Verdict::kUnconfirmed) out.push_back(member.id);
+  }
+  return out;
+}
+
+doc::RevocationPlan::Target describe_target(node::Node& node, const Id& id, bool is_retirement) {
+  const records::Authority& authority = node.authority();
+  doc::RevocationPlan::Target out{.id = id.text(), .name = name_of(node, id)};
+  if (is_retirement && id.is_hub() && !authority.is_hub(id))
+    out.admitted = stranded_names(node.registry(), id);
+  if (authority.is_revoked(id)) return out;
+  out.hub = id.is_hub();
+  out.store = !node.admin().check_retirement(id);
+  if (authority.is_hub(id) && !is_retirement)
+    out.unconfirmed = node.admin().dependents_of(io::now(), id);
+  for (const auto& [name, client] : node.clients().all()) {
+    if (client.gateway == id) out.wg_clients.push_back(name);
+  }
+  if (const records::RecordPtr record = authority.current<records::Routes>(id)) {
+    for (const Prefix& range : record->as<records::Routes>().advertisement.routes)
+      out.routes.push_back(range.text());
+  }
+  return out;
 }
 
 doc::NodeAttributes attributes_of(const node::Node& node, const Id& id) {
@@ -242,6 +281,16 @@ Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,
   const auto done = node.admin().cancel_invite(io::now(), id, request.revoke_nodes);
   if (!done) return Fail(done.error());
   return doc::CancelledInvite{.id = id, .revoked = lost_members(before, node.registry())};
+}
+
+Result<doc::RevocationPlan, Error> plan_revocation(node::Node& node,
+                                                   const doc::RevocationPlanRequest& request) {
+  auto ids = node.admin().plan_revocations(io::now(), request.peers, request.retire);
+  if (!ids) return Fail(ids.error());
+  if (request.peers.empty()) ids = members_covered_by(node, request);
+  doc::RevocationPlan out;
+  for (const Id& id : *ids) out.targets.push_back(describe_target(node, id, request.retire));
+  return out;
 }
 
 Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request) {

@@ -193,6 +193,33 @@ struct RetireRequest {
   GINNEL_FIELDS(peer, yes)
 };
 
+// What is about to be revoked. Only one of `peers`, `owner` and `token` is set.
+struct RevocationPlanRequest {
+  std::vector<std::string> peers;
+  bool retire = false;
+  std::string owner;
+  std::string token;  // an id
+  GINNEL_FIELDS(peers, retire, (owner, omit_empty), (token, omit_empty))
+};
+
+struct RevocationPlan {
+  // A node or WireGuard client, and what depends on it.
+  struct Target {
+    std::string id;
+    std::string name;
+    bool hub = false;    // one that is not revoked yet
+    bool store = false;  // it holds the key-value store
+    std::vector<std::string> wg_clients;
+    std::vector<std::string> routes;
+    std::vector<std::string> unconfirmed;  // the nodes that lose access with this hub
+    std::vector<std::string> admitted;     // the unconfirmed nodes that its retirement confirms
+    GINNEL_FIELDS(id, name, hub, store, wg_clients, routes, unconfirmed, admitted)
+  };
+
+  std::vector<Target> targets;
+  GINNEL_FIELDS(targets)
+};
+
 struct OpenToken {
   std::string id;
   std::uint64_t left = 0;  // uses

@@ -117,10 +117,9 @@ std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
   return trusted.size() == others.size() ? trusted : std::set<Id>();
 }
 
-// Confirming the nodes first keeps the leases in their certificates valid. Hubs go into records of
-// their own, which are part of their proofs.
-Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
-                                                       bool is_retirement) {
+// The hubs that keep their standing when `hub` is revoked. Fails if none of them could take over.
+Result<std::set<Id>, Error> Administration::find_remaining_hubs(
+    const Id& hub, bool is_retirement, std::span<const Id> also_revoked) const {
   std::set<Id> others = hubs_independent_of(hub);
   for (const auto& [id, membership] : authority_.hubs()) {
     if (is_retirement && id != hub) others.insert(id);
@@ -128,12 +127,35 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   if (others.empty() && authority_.hubs().size() > 1)
     return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
                       hints::kReadmitHubs});
+  for (const Id& id : also_revoked) others.erase(id);
   if (std::ranges::none_of(others, [&](const Id& id) {
         return authority_.current<records::HubInfo>(id) != nullptr;
       }))
     return Fail(
         Error{Errc::kUsage, "cannot revoke the last hub", "first add another hub and start it"});
+  return others;
+}
 
+std::vector<std::string> Administration::dependents_of(Instant now, const Id& hub) const {
+  const std::set<Id> others = hubs_independent_of(hub);
+  std::vector<std::string> out;
+  for (const records::Member& member : registry_.members()) {
+    if (member.id == hub || member.verdict != Verdict::kValid || member.not_after <= wall(now))
+      continue;
+    if (!others.contains(member.id) && !is_supported(member.membership, others))
+      out.push_back(member.name);
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
+// Confirming the nodes first keeps the leases in their certificates valid. Hubs go into records of
+// their own, which are part of their proofs.
+Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
+                                                       bool is_retirement) {
+  const auto remaining = find_remaining_hubs(hub, is_retirement);
+  if (!remaining) return Fail(remaining.error());
+  const std::set<Id>& others = *remaining;
   std::set<records::Hash> hubs, peers;
   for (const Id& id : others) hubs.insert(authority_.hubs().at(id).provenance().enrollment);
   for (const records::Member& member : registry_.members()) {
@@ -161,10 +183,14 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   return {};
 }
 
-Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
-                                         const RevokeOptions& options) {
-  if (const auto client = find_client(peer); client && !options.is_retirement)
-    return revoke_client(now, *client, options);
+// What does not depend on the other nodes that are revoked.
+Result<Id, Error> Administration::check_revocation(Instant now, std::string_view peer,
+                                                   const RevokeOptions& options) const {
+  if (const auto client = find_client(peer); client && !options.is_retirement) {
+    if (auto allowed = check_client_signer("revoke " + client->name, client->gateway); !allowed)
+      return Fail(allowed.error());
+    return client->id;
+  }
   if (auto allowed = signer_.check("revoke " + std::string(peer)); !allowed)
     return Fail(allowed.error());
   auto id = resolve(now, peer);
@@ -178,14 +204,39 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (options.is_retirement && !id->is_hub())
     return Fail(Error{
         Errc::kUsage, std::string(peer) + " is not a hub", hints::kRetire, {std::string(peer)}});
+  if (authority_.is_hub(*id) && options.is_unlisted && !options.is_retirement)
+    return Fail(Error{Errc::kUsage,
+                      "cannot remove " + std::string(peer) + ": it is a hub",
+                      hints::kRetire,
+                      {std::string(peer)}});
+  return id;
+}
+
+Result<std::vector<Id>, Error> Administration::plan_revocations(Instant now,
+                                                                std::span<const std::string> peers,
+                                                                bool is_retirement) const {
+  std::vector<Id> out;
+  for (const std::string& peer : peers) {
+    const auto id = check_revocation(now, peer, {});
+    if (!id) return Fail(id.error());
+    if (std::ranges::count(out, *id) == 0) out.push_back(*id);
+  }
+  for (const Id& id : out) {
+    if (!authority_.is_hub(id)) continue;
+    if (auto remaining = find_remaining_hubs(id, is_retirement, out); !remaining)
+      return Fail(remaining.error());
+  }
+  return out;
+}
+
+Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
+                                         const RevokeOptions& options) {
+  const auto id = check_revocation(now, peer, options);
+  if (!id) return id;
+  if (const auto client = find_client(peer)) return revoke_client(now, *client, options);
   if (auto checked = check_retirement(*id); !checked && options.is_retirement)
     return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
-    if (options.is_unlisted && !options.is_retirement)
-      return Fail(Error{Errc::kUsage,
-                        "cannot remove " + std::string(peer) + ": it is a hub",
-                        hints::kRetire,
-                        {std::string(peer)}});
     if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
       return Fail(confirmed.error());
   }

@@ -93,6 +93,12 @@ class Administration : Component {
   // --- Members (administration.cc). Each returns the Id of the node or WireGuard client.
   // Errors: kUnknownPeer, kUsage (this node itself, or the last hub).
   Result<Id, Error> revoke(Instant now, std::string_view peer, const RevokeOptions& options = {});
+  // Signs nothing, and fails if revoke() would refuse one of `peers`, given that all are revoked.
+  // Returns their Ids in the same order, without duplicates. Does not call check_retirement().
+  Result<std::vector<Id>, Error> plan_revocations(Instant now, std::span<const std::string> peers,
+                                                  bool is_retirement = false) const;
+  // The names of the nodes that would become unconfirmed if `hub` were revoked, and not retired.
+  std::vector<std::string> dependents_of(Instant now, const Id& hub) const;
   // Confirms a node whose lease has expired, or for which no hub vouches. It then reconnects
   // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken, and those of bind_hubs().
   Result<Id, Error> readmit(Instant now, std::string_view peer);
@@ -205,6 +211,10 @@ class Administration : Component {
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
   std::set<Id> hubs_independent_of(const Id& stolen) const;
+  Result<std::set<Id>, Error> find_remaining_hubs(const Id& hub, bool is_retirement,
+                                                  std::span<const Id> also_revoked = {}) const;
+  Result<Id, Error> check_revocation(Instant now, std::string_view peer,
+                                     const RevokeOptions& options) const;
   Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,

@@ -9,6 +9,23 @@ class AdministrationTest : public AdministeredNetwork {};
 
 const Address kSpareAddress = Address::v4(10, 66, 200, 200);
 
+TEST_F(AdministrationTest, PlanOfRevocationsChecksEveryNameAndSignsNothing) {
+  using Names = std::vector<std::string>;
+  const auto head = at("admin").admin_signer().head();
+  const auto plan = [&](const Names& names, bool is_retirement = false) {
+    return admin().plan_revocations(now(), names, is_retirement);
+  };
+  EXPECT_EQ(plan({"hub-b", "typo"}).error().code, Errc::kUnknownPeer);
+  EXPECT_EQ(plan({"hub-b", "admin"}).error().text, "a node cannot revoke itself");
+  for (const bool is_retirement : {false, true}) {
+    EXPECT_EQ(plan({"hub", "hub-b", "hub-c"}, is_retirement).error().text,
+              "cannot revoke the last hub");
+  }
+  EXPECT_EQ(plan({"hub-c", "hub-b", id_of("hub-c").text()}).value(),
+            (std::vector{id_of("hub-c"), id_of("hub-b")}));
+  EXPECT_EQ(at("admin").admin_signer().head(), head);
+}
+
 TEST_F(AdministrationTest, HubsCannotAdminister) {
   for (const char* hub : {"hub", "hub-b"}) {
     EXPECT_EQ(at(hub).admin().invite(now(), {}).error().code, Errc::kDenied);

@@ -128,8 +128,6 @@ Result<void, Error> Administration::set_wg_profile(Instant now, const records::W
 
 Result<Id, Error> Administration::revoke_client(Instant now, const records::WgClientState& client,
                                                 const RevokeOptions& options) {
-  if (auto allowed = check_client_signer("revoke " + client.name, client.gateway); !allowed)
-    return Fail(allowed.error());
   const records::Revocation revocation{.id = client.id,
                                        .name = client.name,
                                        .retires_name = options.retires_name,
