@@ -76,7 +76,7 @@ set_source_files_properties(sessions/authorization_test.cc PROPERTIES
   COMPILE_DEFINITIONS GINNEL_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 ginnel_test(node_admin_test NODE SOURCES admin/administration_test.cc admin/adversary_test.cc
   admin/compatibility_test.cc admin/fixed_addresses_test.cc admin/hub_bindings_test.cc
-  admin/owners_test.cc admin/policy_test.cc
+  admin/owners_test.cc admin/policy_test.cc admin/self_enrollment_test.cc
   admin/service_names_test.cc admin/wg_clients_test.cc
   DEPS ${fixtures})
 # Measures CPU time, which the memoized results would shorten.

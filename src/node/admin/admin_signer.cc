@@ -116,6 +116,16 @@ Result<records::RecordPtr, Error> AdminSigner::sign(Instant now, records::Body b
   return record;
 }
 
+double AdminSigner::used_fraction() const {
+  const auto fraction = [](std::size_t used, std::size_t limit) {
+    return static_cast<double>(used) / static_cast<double>(limit);
+  };
+  const records::RecordSet::Usage usage = authority_.set().usage(public_key());
+  return std::max({fraction(kept_estimate_, records::kKeptRecordsMax),
+                   fraction(usage.count, records::kAdminQuota.count),
+                   fraction(usage.bytes, records::kAdminQuota.bytes)});
+}
+
 void AdminSigner::compact(Instant now) {
   std::vector<records::Lapse> former = records_.collector().settled_lapses(wall(now));
   // An absence is only the hubs' word, and a stolen one could withhold a node's leases.

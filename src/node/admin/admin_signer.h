@@ -45,6 +45,8 @@ class AdminSigner : Component {
                                          const records::RecordPtr& replaced = nullptr);
   // The same for records that are signed already.
   Result<void, Error> publish(Instant now, std::span<const records::RecordPtr> list);
+  // Requires check(). The largest fraction, from 0 to 1, that the key has used of any limit.
+  double used_fraction() const;
   // Requires check(). sign() calls this whenever enough records have accumulated.
   void compact(Instant now);
   // Requires check(). For an approval that is not a record; `input` must have a label of its own.
