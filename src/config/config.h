@@ -158,7 +158,16 @@ struct Config {
     std::string read_group;
     std::string app_group;
     std::string admin_group;
+    std::string enroll_group;
   } control;
+  // What `control.enroll_group` may enroll.
+  struct Enroll {
+    std::string owner_suffix;  // if empty, nothing
+    std::map<std::string, std::string> tags;
+    Nanoseconds duration = std::chrono::days(30);
+    std::string gateway;  // empty for this node
+    std::vector<std::string> fallback_dns;
+  } enroll;
   struct Http {
     bool enable = true;
     std::optional<Endpoint> listen;  // default: first free port of a range, on loopback

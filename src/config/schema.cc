@@ -11,6 +11,8 @@
 #include "config/route_keys.h"
 #include "config/tcp_keys.h"
 #include "config/values.h"
+#include "proto/wire/fields.h"
+#include "proto/wire/tags.h"
 #include "proto/wireguard/key_pair.h"
 
 namespace ginnel::config {
@@ -285,6 +287,37 @@ AssignError set_control_group(Config& c, const Value& v) {
   return std::nullopt;
 }
 
+// Without its separator, "example.org" would also match "ann@not-example.org".
+AssignError set_enroll_owner_suffix(Config& c, const Value& v) {
+  if (!v.text.starts_with('@') || v.text.size() < 2 || !wire::is_valid_owner("a" + v.text))
+    return "must be @ and a lowercase domain, such as \"@example.org\"";
+  c.enroll.owner_suffix = v.text;
+  return std::nullopt;
+}
+AssignError set_enroll_tags(Config& c, const Value& v) {
+  std::vector<std::string> texts;
+  for (const Value& item : v.items) texts.push_back(item.text);
+  const auto tags = parse_tags(texts);
+  if (!tags) return "must contain tags such as \"role=staff\"";
+  c.enroll.tags = {tags->begin(), tags->end()};
+  if (c.enroll.tags.size() != tags->size() || !wire::are_valid_tags(wire::to_tags(c.enroll.tags)))
+    return "must contain at most 16 tags and 256 bytes, with unique keys";
+  return std::nullopt;
+}
+AssignError set_enroll_gateway(Config& c, const Value& v) {
+  if (!is_node_name(v.text) && !Id::parse(v.text)) return "must be the name or Id of a node";
+  c.enroll.gateway = v.text;
+  return std::nullopt;
+}
+AssignError set_enroll_fallback_dns(Config& c, const Value& v) {
+  for (const Value& item : v.items) {
+    if (v.items.size() > 2 || !Address::parse(item.text))
+      return "must contain at most two IP addresses";
+    c.enroll.fallback_dns.push_back(item.text);
+  }
+  return std::nullopt;
+}
+
 bool all_strings(const Value& list) {
   return std::ranges::all_of(list.items,
                              [](const Value& v) { return v.type == ValueType::kString; });
@@ -390,6 +423,14 @@ std::span<const Key> keys() {
           set_control_group<&Config::Control::app_group>},
       Key{"control.admin_group", KeyType::kString, "",
           set_control_group<&Config::Control::admin_group>},
+      Key{"control.enroll_group", KeyType::kString, "",
+          set_control_group<&Config::Control::enroll_group>},
+      Key{"enroll.owner_suffix", KeyType::kString, "", set_enroll_owner_suffix},
+      Key{"enroll.tags", KeyType::kStringList, "[]", set_enroll_tags},
+      duration_key(
+          "enroll.duration", [](Config& c) { return &c.enroll.duration; }, 1h, 365 * 24h),
+      Key{"enroll.gateway", KeyType::kString, "", set_enroll_gateway},
+      Key{"enroll.fallback_dns", KeyType::kStringList, "[]", set_enroll_fallback_dns},
       Key{"http.listen", KeyType::kStringOrInteger, "\"auto\"", set_http_listen},
       boolean_key("http.public", [](Config& c) { return &c.http.is_public; }),
       boolean_key("http.public_metrics", [](Config& c) { return &c.http.has_public_metrics; }),

@@ -2,6 +2,7 @@
 ginnel_module(daemon COLD NODE
   SOURCES daemon.cc heap_trim.cc run_daemon.cc
     api/api_access.cc api/api_router.cc api/api_table.cc api/attach_api.cc api/control_socket.cc
+    api/enroll_api.cc
     api/map_api.cc api/master_api.cc api/name_lookup.cc api/node_cluster.cc api/node_selection.cc
     api/node_web_ui.cc api/ping_api.cc api/policy_api.cc api/problem_groups.cc api/route_api.cc
     api/traffic_report.cc api/wait_api.cc api/wait_reason.cc api/wg_choices.cc api/wg_client_api.cc

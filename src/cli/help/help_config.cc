@@ -193,6 +193,23 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"control.admin_group",
                    "Unix group with full control of the node and use of its admin key, in addition "
                    "to the daemon's user and root."},
+    KeyDescription{"control.enroll_group",
+                   "Unix group allowed only to enroll and extend people's devices, within the "
+                   "limits of [enroll]. The login page runs in this group."},
+    KeyDescription{"enroll.owner_suffix",
+                   "How the owners that control.enroll_group may act for must end, such as "
+                   "\"@example.org\". Without it, the group can do nothing."},
+    KeyDescription{"enroll.tags",
+                   "ACL tags of the devices that control.enroll_group enrolls. It sees and extends "
+                   "only devices that have exactly these."},
+    KeyDescription{
+        "enroll.duration",
+        "How long a device has access after control.enroll_group enrolls or extends it."},
+    KeyDescription{"enroll.gateway",
+                   "Gateway of the WireGuard clients that control.enroll_group adds. The default "
+                   "is this node."},
+    KeyDescription{"enroll.fallback_dns",
+                   "Up to two resolvers that those clients use while their gateway is down."},
     KeyDescription{
         "http.listen",
         "Address of the web UI and /metrics: ADDR:PORT, a port on 127.0.0.1, off, or auto (first "

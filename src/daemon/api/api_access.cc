@@ -20,15 +20,30 @@ constexpr std::size_t kAuditTextBytesMax = 256;
 
 std::string group_key(ApiRole role) {
   if (role == ApiRole::kAdmin) return "control.admin_group";
+  if (role == ApiRole::kEnroll) return "control.enroll_group";
   return role == ApiRole::kApplication ? "control.app_group" : "control.read_group";
 }
 
 }  // namespace
 
+void ApiGrant::add(ApiRole role) {
+  if (role == ApiRole::kEnroll) {
+    may_enroll_ = true;
+  } else {
+    ranked_ = std::max(ranked_, role);
+  }
+}
+
+bool ApiGrant::allows(ApiRole required) const {
+  if (required == ApiRole::kEnroll) return may_enroll_ || ranked_ == ApiRole::kAdmin;
+  return ranked_ >= required;
+}
+
 ApiRoles::ApiRoles(const config::Config::Control& control) {
   grant(control.read_group, ApiRole::kReadOnly);
   grant(control.app_group, ApiRole::kApplication);
   grant(control.admin_group, ApiRole::kAdmin);
+  grant(control.enroll_group, ApiRole::kEnroll);
 }
 
 void ApiRoles::grant(const std::string& group_name, ApiRole role) {
@@ -38,23 +53,21 @@ void ApiRoles::grant(const std::string& group_name, ApiRole role) {
   const group* entry = getgrnam(group_name.c_str());
   if (!entry)
     return spdlog::error("{}: no such group: {} [E_CONFIG_VALUE]", group_key(role), group_name);
-  roles_[entry->gr_gid] = role;
+  roles_.emplace(entry->gr_gid, role);
 }
 
-ApiRole ApiRoles::role_of(const local_api::Request& request) const {
-  if (request.uid == 0 || request.uid == geteuid()) return ApiRole::kAdmin;
-  ApiRole out = ApiRole::kNone;
+ApiGrant ApiRoles::grant_of(const local_api::Request& request) const {
+  if (request.uid == 0 || request.uid == geteuid()) return ApiGrant(ApiRole::kAdmin);
+  ApiGrant out;
   for (const auto& [gid, role] : roles_) {
-    if (std::ranges::count(request.groups, gid) > 0) out = std::max(out, role);
+    if (std::ranges::count(request.groups, gid) > 0) out.add(role);
   }
   return out;
 }
 
-std::set<gid_t> ApiRoles::groups_with(ApiRole role) const {
+std::set<gid_t> ApiRoles::groups() const {
   std::set<gid_t> out;
-  for (const auto& [gid, granted] : roles_) {
-    if (granted >= role) out.insert(gid);
-  }
+  for (const auto& [gid, role] : roles_) out.insert(gid);
   return out;
 }
 

@@ -9,8 +9,22 @@
 
 namespace ginnel::daemon {
 
-// Each role includes those before it.
-enum class ApiRole : std::uint8_t { kNone, kReadOnly, kApplication, kAdmin };
+// Each role up to kAdmin includes those before it. kEnroll includes no other, and only kAdmin
+// includes it.
+enum class ApiRole : std::uint8_t { kNone, kReadOnly, kApplication, kAdmin, kEnroll };
+
+// The roles of one caller.
+class ApiGrant {
+ public:
+  explicit ApiGrant(ApiRole role = ApiRole::kNone) { add(role); }
+
+  void add(ApiRole role);
+  bool allows(ApiRole required) const;
+
+ private:
+  ApiRole ranked_ = ApiRole::kNone;  // never kEnroll
+  bool may_enroll_ = false;
+};
 
 // Assigns roles to local users. Root and the daemon's user are always admins.
 class ApiRoles {
@@ -18,14 +32,14 @@ class ApiRoles {
   // Looks up the configured groups. An unknown group is logged and gets no role.
   explicit ApiRoles(const config::Config::Control& control);
 
-  ApiRole role_of(const local_api::Request& request) const;
-  // Returns the groups that have at least `role`.
-  std::set<gid_t> groups_with(ApiRole role) const;
+  ApiGrant grant_of(const local_api::Request& request) const;
+  // Returns the groups that have any role.
+  std::set<gid_t> groups() const;
 
  private:
   void grant(const std::string& group_name, ApiRole role);
 
-  std::map<gid_t, ApiRole> roles_;
+  std::multimap<gid_t, ApiRole> roles_;
 };
 
 // The kPermission error for a caller who lacks the role.

@@ -97,11 +97,12 @@ ApiRouter::ApiRouter(const ApiSources& sources)
       waits_(engine_, host_),
       routes_(engine_, host_, [this] { return daemon_.reload(); }),
       wg_clients_(engine_, admin_, sources.overlay_dns, host_),
+      enroll_(engine_, admin_, wg_clients_),
       policy_(engine_, admin_, sources.overlay_dns, host_),
       master_(engine_, admin_),
       map_(engine_) {}
 
-void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
+void ApiRouter::handle_request(ApiGrant grant, const local_api::Request& request,
                                const Responder& responder) {
   if (responder.cancelled()) return;
   const Route* route = local_api::find_route(
@@ -109,27 +110,30 @@ void ApiRouter::handle_request(ApiRole role, const local_api::Request& request,
       {Errc::kUsage, "the daemon does not support " + local_api::request_line(request),
        "check that the CLI and the daemon are the same version"});
   if (!route) return;
-  if (role < route->role) return responder.fail(missing_role_error(route->role, request));
+  if (!grant.allows(route->role)) return responder.fail(missing_role_error(route->role, request));
   local_api::parse_and_handle(route->path, request, responder, [&](const RoutedRequest& call) {
     if (route->role == ApiRole::kAdmin && route->audit == Audit::kLogged)
       log_admin_action(request, call.body);
+    // Other fields have no effect here, and could push the owner out of the line.
+    if (route->role == ApiRole::kEnroll && route->audit == Audit::kLogged)
+      log_admin_action(request, {{"owner", string_at(call.body, "owner")}});
     route->handler(*this, call);
   });
   engine_.pump();
 }
 
-void ApiRouter::look_up_and_handle(ApiRole role, const local_api::Request& request,
+void ApiRouter::look_up_and_handle(ApiGrant grant, const local_api::Request& request,
                                    const Responder& responder) {
   const bool is_allowed = std::ranges::any_of(table(), [&](const Route& route) {
     return route.method == request.method &&
            local_api::path_matches(route.path, local_api::path_of(request.target)) &&
-           role >= route.role;
+           grant.allows(route.role);
   });
   const node::Lookup lookup = is_allowed ? lookup_for(request) : node::Lookup();
   const Responder caller =
       lookup.wants_all ? responder.holding(engine_.node().directory_client().watch_all(io::now()))
                        : responder;
-  const auto respond = [=, this] { handle_request(role, request, caller); };
+  const auto respond = [=, this] { handle_request(grant, request, caller); };
   if (!describes_host(local_api::path_of(request.target)))
     return daemon_.after_lookup(lookup, respond);
   daemon_.after_lookup(

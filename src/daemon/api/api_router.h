@@ -6,6 +6,7 @@
 #include "daemon/api/api_access.h"
 #include "daemon/api/attach_api.h"
 #include "daemon/api/daemon_services.h"
+#include "daemon/api/enroll_api.h"
 #include "daemon/api/map_api.h"
 #include "daemon/api/master_api.h"
 #include "daemon/api/node_cluster.h"
@@ -42,7 +43,7 @@ struct ApiSources {
 
 class ApiRouter {
  public:
-  // Whether a call that requires the admin role is logged.
+  // Whether a call that requires the admin or enroll role is logged.
   enum class Audit : std::uint8_t { kLogged, kUnlogged };
   struct Route {
     std::string_view method;
@@ -57,10 +58,10 @@ class ApiRouter {
   explicit ApiRouter(const ApiSources& sources);
 
   // Answers from what the node knows.
-  void handle_request(ApiRole role, const local_api::Request& request,
+  void handle_request(ApiGrant grant, const local_api::Request& request,
                       const local_api::Responder& responder);
   // First looks up the nodes that the request refers to.
-  void look_up_and_handle(ApiRole role, const local_api::Request& request,
+  void look_up_and_handle(ApiGrant grant, const local_api::Request& request,
                           const local_api::Responder& responder);
   void handle(const node::Event& event);
   std::size_t evictions() const { return attach_.evictions(); }
@@ -131,6 +132,7 @@ class ApiRouter {
   WaitApi waits_;
   RouteApi routes_;
   WgClientApi wg_clients_;
+  EnrollApi enroll_;
   PolicyApi policy_;
   MasterApi master_;
   MapApi map_;

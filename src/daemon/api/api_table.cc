@@ -71,6 +71,8 @@ node::Lookup ApiRouter::lookup_for(const local_api::Request& request) const {
   } else if (target == "/v1/wait") {
     const json& condition = field("for");
     out.wants_all = condition.is_string() && condition.get<std::string>().starts_with("members=");
+  } else if (target == "/v1/enroll/client") {
+    if (!engine_.config().enroll.gateway.empty()) out.peers = {engine_.config().enroll.gateway};
   } else if (target == "/v1/wg/export") {
     // Without a registry, only the pins show which names and addresses are taken.
     out.wants_all = engine_.node().authority().uses_shared_secret();
@@ -84,7 +86,7 @@ template <auto kHandler>
 void ApiRouter::serve(ApiRouter& api, const RoutedRequest& call) {
   local_api::call_member(kHandler, call, api, api.attach_, api.cluster_, api.cluster_.metadata(),
                          api.map_, api.master_, api.pings_, api.policy_, api.routes_,
-                         api.wg_clients_);
+                         api.wg_clients_, api.enroll_);
 }
 
 template <admin::AdminApi::Handler kHandler>
@@ -168,6 +170,12 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/offboard", kAdmin, sign<admin::offboard>},
       {"GET", "/v1/level", kReadOnly, administer<&AdminApi::survey<admin::show_level>>},
       {"POST", "/v1/level/raise", kAdmin, sign<admin::raise_level>},
+
+      // People's own devices
+      {"POST", "/v1/enroll/devices", kEnroll, serve<&EnrollApi::list>, kUnlogged},
+      {"POST", "/v1/enroll/token", kEnroll, serve<&EnrollApi::invite>},
+      {"POST", "/v1/enroll/client", kEnroll, serve<&EnrollApi::add_client>},
+      {"POST", "/v1/enroll/extend", kEnroll, serve<&EnrollApi::extend>},
 
       // Policy
       {"GET", "/v1/policy", kReadOnly, serve<&PolicyApi::show>},

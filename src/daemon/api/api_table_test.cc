@@ -33,6 +33,22 @@ TEST(ApiTable, OnlyTheListedCallsAreOpenToUsersWhoAreNotAdmins) {
   EXPECT_EQ(calls_that_require(ApiRole::kApplication), application);
 }
 
+// Covers every route, so a new call is closed to the role until it is added here.
+TEST(ApiTable, EnrollRoleHasOnlyItsOwnCallsAndSharesThemOnlyWithAdmins) {
+  const std::set<std::string_view> own = {"/v1/enroll/devices", "/v1/enroll/token",
+                                          "/v1/enroll/client", "/v1/enroll/extend"};
+  ApiGrant both(ApiRole::kEnroll);
+  both.add(ApiRole::kReadOnly);
+  for (const ApiRouter::Route& route : ApiRouter::table()) {
+    const bool is_own = own.contains(route.path);
+    EXPECT_EQ(ApiGrant(ApiRole::kEnroll).allows(route.role), is_own) << route.path;
+    EXPECT_EQ(both.allows(route.role), is_own || route.role == ApiRole::kReadOnly) << route.path;
+    EXPECT_FALSE(is_own && ApiGrant(ApiRole::kApplication).allows(route.role)) << route.path;
+    EXPECT_FALSE(ApiGrant().allows(route.role)) << route.path;
+    EXPECT_TRUE(ApiGrant(ApiRole::kAdmin).allows(route.role)) << route.path;
+  }
+}
+
 TEST(ApiTable, AdminCallsAreLoggedExceptForReadsAndStorePages) {
   for (const ApiRouter::Route& route : ApiRouter::table()) {
     if (route.role != ApiRole::kAdmin) continue;

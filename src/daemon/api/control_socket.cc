@@ -56,7 +56,7 @@ Result<void, Error> ControlSocket::listen() {
       path_, [this, &loop = sources_.engine.loop()](const local_api::Request& request,
                                                     const local_api::Responder& responder) {
         loop.post([this, request, responder] {
-          api_->look_up_and_handle(roles_.role_of(request), request, responder);
+          api_->look_up_and_handle(roles_.grant_of(request), request, responder);
         });
       });
   if (!server) return Fail(server.error());
@@ -70,7 +70,7 @@ Result<void, Error> ControlSocket::listen() {
 
 // Users without a role cannot even connect, so they cannot occupy connections or buffers.
 Result<void, Error> ControlSocket::grant_group_access() const {
-  const std::set<gid_t> groups = roles_.groups_with(ApiRole::kReadOnly);
+  const std::set<gid_t> groups = roles_.groups();
   if (groups.empty()) return {};
   const std::filesystem::path directory = path_.parent_path();
   using std::filesystem::perms;
@@ -84,7 +84,7 @@ Result<void, Error> ControlSocket::grant_group_access() const {
 
 void ControlSocket::handle_request(const local_api::Request& request,
                                    const local_api::Responder& responder, ApiRole role) {
-  if (api_) return api_->handle_request(role, request, responder);
+  if (api_) return api_->handle_request(ApiGrant(role), request, responder);
   responder.fail({Errc::kFile, "the node has no control socket", hints::kRepairDisk});
 }
 

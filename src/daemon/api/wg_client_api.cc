@@ -199,7 +199,8 @@ WgClientApi::WgClientApi(runtime::Engine& engine, admin::AdminApi& admin,
   engine_.node().receiver().subscribe(kWgClientChannel, node::KcpStreamKind::kRequests);
 }
 
-void WgClientApi::add_client(const ExportCall& call, const local_api::Responder& responder) {
+void WgClientApi::add_client_if(const Precondition& may_sign, const ExportCall& call,
+                                const local_api::Responder& responder) {
   node::Node& node = engine_.node();
   auto parsed = parse_client(node, call.request);
   if (!parsed) return responder.fail(parsed.error());
@@ -239,7 +240,7 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
     add_assigned_ranges(assigned, settings->allowed_ips);
     const auto profile = apply_choices(call.request, *choices, *settings);
     if (!profile) return responder.fail(profile.error());
-    sign_client(call, client, *profile, *settings, admin::respond_to(responder));
+    sign_client(call, client, *profile, *settings, may_sign, admin::respond_to(responder));
   };
   if (client.gateway == node.self().id) return on_settings(gateway_settings(request));
   const std::uint64_t id = engine_.next_call_id();
@@ -252,11 +253,12 @@ void WgClientApi::add_client(const ExportCall& call, const local_api::Responder&
 // certificate.
 void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& client,
                               const records::WgProfile& profile, const doc::WgExport& settings,
-                              const admin::AdminApi::Done& done) {
+                              const Precondition& may_sign, const admin::AdminApi::Done& done) {
   node::Node& node = engine_.node();
   const bool replaces = call.request.replace;
   const auto sign = [=, this, &node]() -> admin::Response {
     if (engine_.disk_error()) return Fail(*engine_.disk_error());
+    if (auto allowed = may_sign(); !allowed) return Fail(allowed.error());
     const node::Peer* peer = node.directory().find(client.gateway);
     if (!peer && client.gateway != node.self().id)
       return Fail(Error{Errc::kUnknownPeer, "the gateway is no longer a member", "ginnel peers"});

@@ -14,11 +14,17 @@ namespace ginnel::daemon {
 class WgClientApi {
  public:
   using ExportCall = doc::WithCredentials<doc::WgExportRequest>;
+  using Precondition = std::function<Result<void, Error>()>;
 
   WgClientApi(runtime::Engine& engine, admin::AdminApi& admin, const OverlayDns& overlay_dns,
               const HostView& host);
 
-  void add_client(const ExportCall& call, const local_api::Responder& responder);
+  void add_client(const ExportCall& call, const local_api::Responder& responder) {
+    add_client_if([] { return Result<void, Error>(); }, call, responder);
+  }
+  // Calls `may_sign` with the admin key, in the step that signs, and responds with its error.
+  void add_client_if(const Precondition& may_sign, const ExportCall& call,
+                     const local_api::Responder& responder);
   // Returns true if the event was consumed.
   bool handle(const node::Event& event);
 
@@ -28,7 +34,7 @@ class WgClientApi {
 
   void sign_client(const ExportCall& call, const node::WgClientOptions& client,
                    const records::WgProfile& profile, const doc::WgExport& settings,
-                   const admin::AdminApi::Done& done);
+                   const Precondition& may_sign, const admin::AdminApi::Done& done);
   Settings read_reply(const node::RequestCompleted& completed) const;
   Settings serve(const Id& from, ConstBytes request) const;
   Result<doc::WgExport, Error> gateway_settings(const doc::WgExportRequest& request) const;
