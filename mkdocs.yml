@@ -39,6 +39,7 @@ nav:
   - Control who has access:
       - guides/administration.md
       - guides/people.md
+      - guides/login-page.md
       - guides/fleets.md
       - guides/access-rules.md
       - guides/admin-keys.md

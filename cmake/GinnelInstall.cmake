@@ -74,6 +74,10 @@ if(GINNEL_BUILD_DAEMON)
   install(TARGETS ginnel COMPONENT program)
   install(DIRECTORY packaging/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/ginnel
     COMPONENT program)
+  install(FILES packaging/login/apache.conf DESTINATION ${CMAKE_INSTALL_DATADIR}/ginnel/login
+    COMPONENT program)
+  install(PROGRAMS packaging/login/login.cgi DESTINATION ${CMAKE_INSTALL_DATADIR}/ginnel/login
+    COMPONENT program)
   # Generating the manual runs the program.
   if(NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR)
     add_subdirectory(packaging/manual)

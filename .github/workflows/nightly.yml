@@ -16,7 +16,7 @@ jobs:
       matrix:
         job: [clang-tidy, links, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
               armhf, packages, vm, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
-              sweeps, sanitizers, fuzz, chaos, upgrade, connections, integration, hostile]
+              sweeps, sanitizers, fuzz, chaos, upgrade, connections, login, integration, hostile]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers

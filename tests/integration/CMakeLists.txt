@@ -45,7 +45,7 @@ ginnel_compile_as(cold page_large)
 file(GLOB modules CONFIGURE_DEPENDS test_*.py)
 list(TRANSFORM modules REPLACE ".*/test_(.*)[.]py" "\\1")
 # These contain only slow and soak tests.
-list(REMOVE_ITEM modules faults lab mtu upgrade web_ui_browser)
+list(REMOVE_ITEM modules faults lab login_browser mtu upgrade web_ui_browser)
 if(NOT GINNEL_WITH_WEB_UI)
   list(REMOVE_ITEM modules web_ui)
   set(options_guides -k "not monitoring")

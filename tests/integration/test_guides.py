@@ -15,6 +15,7 @@ REQUIRED_PROGRAMS = {
     "access-rules": ["curl"],
     "bad-link": ["iperf3"],
     "gossip": ["serf"],
+    "login-page": ["curl", "groupadd", "runuser"],
     "monitoring": ["curl"],
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],

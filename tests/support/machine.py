@@ -8,7 +8,7 @@ from support import SOURCE_DIR
 from support.polling import TIMEOUT, wait_until
 
 SERVICE_UID, CLIENT_UID = 64100, 64101
-GROUPS = {"ginnel": SERVICE_UID, "readers": 64201, "apps": 64202, "admins": 64203, "others": 64204}
+GROUPS = {"ginnel": SERVICE_UID, "readers": 64201, "apps": 64202, "admins": 64203, "others": 64204, "enrollers": 64205}
 
 
 class Machine:
