@@ -64,7 +64,7 @@ std::vector<diagnostics::KnownHub> hubs_in_status(const std::optional<doc::Statu
   for (const doc::Hub& hub : status->hubs) {
     if (hub.id == status->self.id) continue;
     if (const auto endpoint = Endpoint::parse(hub.endpoint))
-      out.push_back({hub.name, {hub.endpoint}, {*endpoint}});
+      out.push_back({hub.name, {hub.endpoint}, {*endpoint}, hub.state == PeerState::kOnline});
   }
   return out;
 }
@@ -125,10 +125,8 @@ Outcome run_netcheck(Context& context, const Arguments& arguments) {
   auto node =
       diagnostics::read_node_facts(state_paths(context, arguments), context.get_environment);
   if (node.identity_error) return Fail(*node.identity_error);
-  if (status && !node.joined) {
-    node.hubs = hubs_in_status(status);
-    node.addresses = status->self.addresses;
-  }
+  diagnostics::add_daemon_hubs(node, hubs_in_status(status));
+  if (status && !node.joined) node.addresses = status->self.addresses;
   diagnostics::SurveyOptions options{.want_nat = !status, .uplinks = node.config.uplinks};
   if (status) options.selected_uplink = daemon_view(status)->selected_uplink;
   if (node.config.node.listen) options.bind = node.config.node.listen->address;

@@ -105,7 +105,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
       host = read_host_facts(read_options);
     }
   }
-  if (!node.joined) node.hubs = options.daemon_hubs;
+  add_daemon_hubs(node, options.daemon_hubs);
   const ginnel::daemon::KillSwitch kill_switch(options.paths.state);
   node.kill_switch_blocks = !(daemon && daemon->tun) && kill_switch.is_blocking();
   node.foreign_kill_switch = kill_switch.find_foreign();

@@ -57,6 +57,17 @@ void add_hub(NodeFacts& facts, KnownHub hub) {
   facts.hubs.push_back(std::move(hub));
 }
 
+// Joining copies a hub's addresses from its record, so a hub that has moved since is at the ones in
+// its current record. The operator's own entries have no key.
+bool has_current_record(const runtime::HubSource& source, const records::Authority& authority) {
+  return source.key && std::ranges::any_of(authority.hubs(), [&](const auto& hub) {
+           const records::RecordPtr record = authority.current<records::HubInfo>(hub.first);
+           if (!record || record->as<records::HubInfo>().hosts.empty()) return false;
+           return record->as<records::HubInfo>().session == *source.key ||
+                  authority.name_of(hub.second) == source.name;
+         });
+}
+
 void add_configured_hubs(NodeFacts& facts, const store::Identity& own,
                          const records::Authority& authority) {
   std::set<crypto::SessionPublic> skipped{crypto::derive_public_key(own.session)};
@@ -66,6 +77,10 @@ void add_configured_hubs(NodeFacts& facts, const store::Identity& own,
   }
   for (const runtime::HubSource& source : runtime::hub_sources(facts.config, own.enrollment)) {
     if (source.addresses.empty() || (source.key && skipped.contains(*source.key))) continue;
+    if (has_current_record(source, authority)) {
+      facts.joined_at.insert(source.addresses.begin(), source.addresses.end());
+      continue;
+    }
     add_hub(facts,
             {source.name.empty() ? source.addresses.front() : source.name, source.addresses, {}});
   }
@@ -129,6 +144,18 @@ NodeFacts read_node_facts(const store::StatePaths& paths,
   inspect_modes(out, paths.state);
   read_identity(out, paths);
   return out;
+}
+
+// A node may still reach a hub at an address that the hub does not advertise, such as on a LAN.
+void add_daemon_hubs(NodeFacts& facts, const std::vector<KnownHub>& of_daemon) {
+  if (!facts.joined) facts.hubs = of_daemon;
+  for (const KnownHub& hub : of_daemon) {
+    const auto known = std::ranges::find(facts.hubs, hub.name, &KnownHub::name);
+    if (!hub.is_online || known == facts.hubs.end() || !facts.joined_at.contains(hub.texts.front()))
+      continue;
+    if (std::ranges::count(known->endpoints, hub.endpoints.front()) == 0)
+      known->endpoints.push_back(hub.endpoints.front());
+  }
 }
 
 Result<void, Error> restrict_permissions(const InsecureFile& file) {

@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ struct KnownHub {
   std::string name;  // from its certificate, or the configured address
   std::vector<std::string> texts;
   std::vector<Endpoint> endpoints;  // empty if resolution failed
+  bool is_online = false;           // known only for a daemon's hubs
 };
 
 struct InsecureFile {
@@ -43,7 +45,8 @@ struct NodeFacts {
   std::vector<std::string> addresses;       // overlay addresses
   std::optional<std::uint16_t> saved_port;  // the port a peer last used
   std::vector<KnownHub> hubs;
-  tcp_transport::DialPlanner tcp;            // for dialing the hubs
+  std::set<std::string> joined_at;  // stored addresses that the hubs' records have superseded
+  tcp_transport::DialPlanner tcp;   // for dialing the hubs
   std::vector<InsecureFile> insecure_files;  // accessible to other users
 };
 
@@ -52,5 +55,8 @@ NodeFacts read_node_facts(const store::StatePaths& paths,
 
 // Removes group and other permissions. Errors: kPermission, kFile.
 Result<void, Error> restrict_permissions(const InsecureFile& file);
+
+// Adds the hubs of a running daemon, each with the one endpoint that it uses.
+void add_daemon_hubs(NodeFacts& facts, const std::vector<KnownHub>& of_daemon);
 
 }  // namespace ginnel::diagnostics
