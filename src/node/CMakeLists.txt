@@ -66,6 +66,7 @@ ginnel_test(node_directory_test NODE SOURCES members/directory/listings_test.cc 
 ginnel_test(node_routers_test NODE SOURCES routing/routes/many_routers_test.cc
   DEPS ginnel_node_testing ginnel_allocations -Wl,--wrap=crypto_sign_ed25519_verify_detached)
 ginnel_test(node_reachability_test NODE SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
+ginnel_test(node_many_clients_test NODE SOURCES routing/wg_clients/many_clients_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test NODE SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
 ginnel_test(node_early_data_test NODE SOURCES tests/messaging/early_data_test.cc DEPS ${fixtures})
 ginnel_test(node_flood_test NODE SOURCES tests/security/flood_test.cc DEPS ${fixtures})

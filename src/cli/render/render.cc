@@ -421,8 +421,11 @@ std::string access_lines(const std::optional<doc::Access>& access) {
 
 std::string client_lines(const doc::Why& report) {
   const doc::WhyClient& client = *report.client;
+  const char* state = client.online       ? "online"
+                      : client.unreported ? "state known only to its gateway"
+                                          : "offline";
   std::string out = client.name + "  " + or_dash(client.address) + "  WireGuard client of " +
-                    client.gateway + (client.online ? ", online\n" : ", offline\n");
+                    client.gateway + ", " + state + "\n";
   if (report.away || (report.hub && report.hub->state != PeerState::kOnline))
     out += "its gateway " + client.gateway + " is down\n";
   for (const doc::Route& route : client.routes) {

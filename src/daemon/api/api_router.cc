@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/join_text.h"
 #include "base/peer_spec.h"
 #include "daemon/api/node_selection.h"
 #include "daemon/api/traffic_report.h"
@@ -351,12 +352,14 @@ void ApiRouter::leave(const Responder& responder) {
 
 // Responds once the new key is certified, persisted and in use.
 void ApiRouter::rotate_key(const doc::RotateKeyRequest& request, const Responder& responder) {
-  std::string clients;
+  constexpr std::size_t kNamesMax = 10;
+  std::vector<std::string> clients;
   for (const auto& [handle, session] : engine_.node().sessions().wg_clients())
-    clients += (clients.empty() ? "" : ", ") + session->wg_client->name;
+    clients.push_back(session->wg_client->name);
   if (!clients.empty() && !request.yes)
     return responder.fail(
-        {Errc::kConflict, "key rotate: these WireGuard clients would lose access: " + clients,
+        {Errc::kConflict,
+         "key rotate: these WireGuard clients would lose access: " + join_first(clients, kNamesMax),
          "add --yes, then set their peer's PublicKey to the one in `ginnel key ls`"});
   const auto entropy = io::entropy();
   if (!entropy) return responder.fail(entropy.error());

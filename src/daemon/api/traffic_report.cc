@@ -165,8 +165,13 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
   out.gateway = member_name(node, client.gateway);
   const node::Session* tunnel = node.wg_clients().tunnel_of(client);
   // A gateway's last report outlives it.
-  out.online = tunnel ? node::WgClientManager::is_online(io::now(), *tunnel)
-                      : node.routes().is_reported_online(client) && !is_down(node, client.gateway);
+  if (tunnel) {
+    out.online = node::WgClientManager::is_online(io::now(), *tunnel);
+  } else if (!is_down(node, client.gateway)) {
+    const std::optional<bool> is_online = node.routes().is_reported_online(client);
+    out.online = is_online.value_or(false);
+    out.unreported = !is_online;
+  }
 
   const acl::NetworkPolicy& policy = node.access().network().policy();
   const node::ClientRoutes routes =

@@ -149,7 +149,7 @@ bool OverlayDns::has_route_to(const Address& resolver) const {
     return !uses_exit(engine_) && !engine_.config().routes.kill_switch;
   return is_public(resolver) || std::ranges::any_of(node.routes().entries(), is_routed) ||
          std::ranges::any_of(node.local_endpoints().overlay(), is_in) ||
-         std::ranges::any_of(node.sessions().wg_client_prefixes(), is_in);
+         node.wg_clients().find_by_address(resolver);
 }
 
 // The packet filter sees only this node's address, so it cannot check a forwarded query.
@@ -287,7 +287,7 @@ std::optional<Error> OverlayDns::resolver_error() const {
     // Pins also cover offline members, and routes cover other nodes' WireGuard clients.
     const bool is_member = node.pins().addresses().contains(server) ||
                            node.resolve(server.text()) || node.routes().has_route(server) ||
-                           any_covers(node.sessions().wg_client_prefixes(), Prefix::host(server));
+                           node.wg_clients().find_by_address(server);
     return !is_member && routes_ && routes_->egress_interface(server) == routes_->device();
   };
   for (const char* file : {"/etc/resolv.conf", kUplinkResolvConf}) {
@@ -324,7 +324,7 @@ bool OverlayDns::may_recurse(const Address& client) const {
 
 bool OverlayDns::is_needed() const {
   if (routes_ && routes_->serves_guests()) return true;
-  return is_exit_node() || !engine_.node().wg_clients().served_addresses().empty();
+  return is_exit_node() || engine_.node().wg_clients().is_gateway();
 }
 
 void OverlayDns::update(const std::vector<Address>& addresses) {

@@ -48,8 +48,9 @@ RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewa
   const bool has_hub =
       hubs.empty() || std::ranges::count(hubs, PeerState::kOnline, &node::HubStatus::state) > 0;
   for (const auto& [range, interface] : firewall.host.pinned_lans) out.stranded.insert(range);
+  const std::vector<Prefix> wg_clients = node.sessions().wg_client_prefixes();
   for (const Prefix& range : scope.subnets) {
-    const bool is_wg_client = any_covers(node.sessions().wg_client_prefixes(), range);
+    const bool is_wg_client = any_covers(wg_clients, range);
     if ((!has_hub || is_clock_wrong) && !is_wg_client && !is_served(range))
       out.stranded.insert(range);
   }

@@ -34,8 +34,9 @@ std::string_view wg_client_state(const node::Node& node, const records::WgClient
   if (const node::Session* tunnel = node.wg_clients().tunnel_of(client))
     return node::WgClientManager::is_online(io::now(), *tunnel) ? "online" : "offline";
   const auto gateway = node.status().peer_info(io::now(), client.gateway);
-  const bool is_reachable = gateway && gateway->state == PeerState::kOnline;
-  return is_reachable && node.routes().is_reported_online(client) ? "online" : "offline";
+  if (!gateway || gateway->state != PeerState::kOnline) return "offline";
+  const std::optional<bool> is_online = node.routes().is_reported_online(client);
+  return !is_online ? "unknown" : *is_online ? "online" : "offline";
 }
 
 doc::NodeRow wg_client_row(const node::Node& node, const records::WgClientState& client) {

@@ -57,7 +57,9 @@ struct WhyClient {
   bool online = false;
   std::vector<Route> routes;  // that the policy assigns to it
   std::optional<StaleExport> stale_export;
-  GINNEL_FIELDS(name, address, gateway, online, routes, (stale_export, omit_null))
+  bool unreported = false;  // only its gateway knows whether it is online
+  GINNEL_FIELDS(name, address, gateway, online, routes, (stale_export, omit_null),
+                (unreported, omit_empty))
 };
 
 // The whole response for an address that is not reached through a peer.

@@ -63,8 +63,8 @@ Result<void, Error> Administration::check_binding(const WgClientOptions& client,
     }
     if (other.gateway == client.gateway && !other.is_revoked) ++served;
   }
-  if (served < wire::kWgClientsMax) return {};
-  return reject(Errc::kUsage, "a gateway serves at most 64 clients", "use another gateway");
+  if (served < kWgClientsMax) return {};
+  return reject(Errc::kUsage, "a gateway serves at most 1,000 clients", "use another gateway");
 }
 
 // Like a token that is bound to a name, this may assign one that is reserved or retired.

@@ -7,8 +7,7 @@ namespace ginnel::node {
 AddressUse AddressPool::use_of(Instant now, const Address& address, const Id& except) const {
   if (const auto pinned = trust_.pins().holder_of(address); pinned && *pinned != except)
     return {AddressUse::kTaken, trust_.pins().name_of(*pinned)};
-  if (names_->clients().holds(address) ||
-      any_covers(sessions_.wg_client_prefixes(), Prefix::host(address)))
+  if (names_->clients().holds(address) || sessions_.find_wg_client(address))
     return {AddressUse::kTaken, "a WireGuard client"};
   AddressUse out;
   for (const records::RecordPtr& record : trust_.authority().set().assignments_of(address)) {

@@ -37,8 +37,8 @@ class NameResolver {
   virtual std::vector<const PeerRecord*> service_members(std::string_view tag) const = 0;
   /// The network's WireGuard clients. Those from ginnel.toml are not part of it.
   virtual const WgClientList& clients() const = 0;
-  /// Whether the gateway of one of them reports it as online.
-  virtual bool is_reported_online(const WgClientList::Client& client) const = 0;
+  /// Whether the gateway of one of them reports it as online, unless its report omits it.
+  virtual std::optional<bool> is_reported_online(const WgClientList::Client& client) const = 0;
 
  protected:
   ~NameResolver() = default;

@@ -6,6 +6,9 @@
 
 namespace ginnel::node {
 
+// Per gateway. An admin cannot add more.
+inline constexpr std::size_t kWgClientsMax = 1000;
+
 class WgClientList {
  public:
   using Client = records::WgClientState;

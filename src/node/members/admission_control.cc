@@ -157,9 +157,8 @@ bool AdmissionControl::is_foreign_key(const PeerRecord& record, const Session* s
 // intercept or spoof the client's traffic.
 std::optional<Rejection> AdmissionControl::check_wg_client_conflict(
     const PeerRecord& record) const {
-  const std::vector<Prefix> client_prefixes = sessions_.wg_client_prefixes();
   for (const Address& address : record.addresses) {
-    const bool is_local = std::ranges::count(client_prefixes, Prefix::host(address)) > 0;
+    const bool is_local = sessions_.find_wg_client(Prefix::host(address)) != nullptr;
     if (!is_local && !names_->clients().holds(address)) continue;
     return Rejection{RejectCode::kAddressTaken, address.text() + " belongs to a WireGuard client",
                      PinConflict{address.text(), true, self_.id, record.id}};

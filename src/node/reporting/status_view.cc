@@ -248,7 +248,10 @@ PeerInfo StatusView::remote_client_info(Instant now, const WgClientList::Client&
   PeerInfo out;
   out.name = client.name;
   out.addresses = to_strings(client.addresses);
-  if (names_->is_reported_online(client)) out.state = state_of(now, via, find(client.gateway));
+  const std::optional<bool> is_online = names_->is_reported_online(client);
+  if (is_online != false) out.state = state_of(now, via, find(client.gateway));
+  // PeerState has no value for a state that is unknown.
+  if (!is_online && out.state == PeerState::kOnline) out.state = PeerState::kConnecting;
   if (out.state == PeerState::kOnline) out.path.kind = PathKind::kRelayUdp;
   out.path.via = via.record.name;
   return out;

@@ -32,7 +32,7 @@ class PeerResolver final : Component, public NameResolver {
   std::string_view service_tag(std::string_view peer) const override;
   std::vector<const PeerRecord*> service_members(std::string_view tag) const override;
   const WgClientList& clients() const override { return wg_clients_.clients(); }
-  bool is_reported_online(const WgClientList::Client& client) const override {
+  std::optional<bool> is_reported_online(const WgClientList::Client& client) const override {
     return routes_.is_reported_online(client);
   }
 

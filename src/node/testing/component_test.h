@@ -30,7 +30,9 @@ struct FakeServices final : NameResolver,
     return Fail(Error{Errc::kUnknownPeer, "no peer named " + std::string(peer), ""});
   }
   std::optional<NameHolder> holder_of(std::string_view) const override { return {}; }
-  bool is_reported_online(const WgClientList::Client&) const override { return false; }
+  std::optional<bool> is_reported_online(const WgClientList::Client&) const override {
+    return false;
+  }
   bool is_unresolvable(std::string_view) const override { return false; }
   std::string_view service_tag(std::string_view) const override { return ""; }
   std::vector<const PeerRecord*> service_members(std::string_view) const override { return {}; }

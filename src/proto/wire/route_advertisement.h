@@ -8,11 +8,10 @@
 
 namespace ginnel::wire {
 
-// Per gateway. An admin cannot add more.
-inline constexpr std::size_t kWgClientsMax = 64;
-
 struct RouteAdvertisement {
   static constexpr std::size_t kBytesMax = std::size_t{4} << 10;
+  // A gateway can have more online, so a full list says nothing about the clients that it omits.
+  static constexpr std::size_t kOnlineClientsMax = 64;
 
   std::vector<Prefix> routes{};
   std::vector<Id> online_clients{};  // only for display
@@ -23,7 +22,7 @@ struct RouteAdvertisement {
       codec.require(Prefix::make(route.address, route.length) == route);
       codec.require(is_routable(route) && std::ranges::count(x.routes, route) == 1);
     }
-    codec.list(x.online_clients, kWgClientsMax);
+    codec.list(x.online_clients, kOnlineClientsMax);
   }
   friend bool operator==(const RouteAdvertisement&, const RouteAdvertisement&) = default;
 };

@@ -75,7 +75,7 @@ void SessionTable::close(Session& session) {
   mark_idle(handle);
   deadlines_.stop(handle);
   hubs_.erase(handle);
-  wg_clients_.erase(handle);
+  unindex_wg_client(session);
   last_found_ = nullptr;
   retire(std::move(all_.extract(handle).mapped()));
 }
@@ -132,7 +132,41 @@ void SessionTable::set_hub_link(Session& session, std::unique_ptr<HubLink> link)
 
 void SessionTable::set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client) {
   session.wg_client = std::move(client);
-  if (!session.is_closed) wg_clients_.emplace(session.handle, &session);
+  if (session.is_closed) return;
+  wg_clients_.emplace(session.handle, &session);
+  wg_client_names_.emplace(session.wg_client->name, &session);
+  for (const Prefix& range : session.wg_client->allowed)
+    (range.is_host() ? wg_client_hosts_ : wg_client_subnets_).emplace(range, &session);
+}
+
+void SessionTable::unindex_wg_client(const Session& session) {
+  if (wg_clients_.erase(session.handle) == 0) return;
+  wg_client_names_.erase(session.wg_client->name);
+  for (const Prefix& range : session.wg_client->allowed)
+    (range.is_host() ? wg_client_hosts_ : wg_client_subnets_).erase(range);
+}
+
+Session* SessionTable::find_wg_client(std::string_view name) const {
+  const auto found = wg_client_names_.find(name);
+  return found == wg_client_names_.end() ? nullptr : found->second;
+}
+
+Session* SessionTable::find_wg_client(const Prefix& range) const {
+  const auto& ranges = range.is_host() ? wg_client_hosts_ : wg_client_subnets_;
+  const auto found = ranges.find(range);
+  return found == ranges.end() ? nullptr : found->second;
+}
+
+Session* SessionTable::find_wg_client(const Address& address) const {
+  Session* best = find_wg_client(Prefix::host(address));
+  if (best) return best;
+  int best_length = -1;
+  for (const auto& [range, session] : wg_client_subnets_) {
+    if (range.length <= best_length || !range.contains(address)) continue;
+    best = session;
+    best_length = range.length;
+  }
+  return best;
 }
 
 void SessionTable::remove_hub_link(Session& session) {

@@ -79,6 +79,11 @@ class SessionTable {
   // Sessions with a HubLink.
   const Index& hubs() const { return hubs_; }
   const Index& wg_clients() const { return wg_clients_; }
+  Session* find_wg_client(std::string_view name) const;
+  // Returns the client that has exactly this range among its allowed IPs.
+  Session* find_wg_client(const Prefix& range) const;
+  // Longest-prefix match on allowed IPs.
+  Session* find_wg_client(const Address& address) const;
 
   // `may_be_forgotten` is set unless the key is known to belong to a permanent node.
   Session& add(wireguard::PeerHandle handle, const crypto::SessionPublic& key,
@@ -105,6 +110,7 @@ class SessionTable {
 
   void set_hub_link(Session& session, std::unique_ptr<HubLink> link);
   void remove_hub_link(Session& session);
+  // Requires that no other client has the name or one of the ranges.
   void set_wg_client(Session& session, std::unique_ptr<WgClientConfig> client);
 
   // --- Deferred destruction
@@ -191,6 +197,7 @@ class SessionTable {
 
  private:
   void unindex_route(const Session& session);
+  void unindex_wg_client(const Session& session);
   void drop_frame(const Session& session) {
     ++losses_of(session).frames;
     ++dropped_frames_;
@@ -204,6 +211,9 @@ class SessionTable {
   mutable Session* last_found_ = nullptr;  // one-entry lookup cache
   Index hubs_;
   Index wg_clients_;
+  std::map<std::string, Session*, std::less<>> wg_client_names_;
+  std::map<Prefix, Session*> wg_client_hosts_;
+  std::map<Prefix, Session*> wg_client_subnets_;  // only those of ginnel.toml, so there are few
   std::map<Id, wireguard::PeerHandle> by_id_;
   std::map<wireguard::ReceiverIndex, wireguard::PeerHandle> by_index_;
   std::map<wireguard::Route, wireguard::PeerHandle> by_route_;

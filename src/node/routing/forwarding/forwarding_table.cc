@@ -16,7 +16,11 @@ bool ForwardingTableBuilder::is_allowed_source(const Session& session, const Add
 acl::HostRanges ForwardingTableBuilder::host_ranges() const {
   acl::HostRanges out{{config_.overlay_v4}, routes_.policy().advertised};
   for (const LocalRange& local : routes_.policy().local) out.local.push_back(local.range);
-  out.subnets = sessions_.wg_client_prefixes();
+  // The filter scans this list. A gateway's many clients are in the overlay, and so need no entry.
+  for (const auto& [handle, session] : sessions_.wg_clients()) {
+    if (!session->has_mesh_access())
+      std::ranges::copy(session->wg_client->allowed, std::back_inserter(out.subnets));
+  }
   out.subnets.push_back(config_.overlay_v4);
   const auto add_route = [&](const Prefix& range, const PeerRecord& router) {
     if (!is_exit(range)) return out.subnets.push_back(range);

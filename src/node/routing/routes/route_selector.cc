@@ -87,10 +87,13 @@ bool RouteSelector::selects(const AcceptRule& rule, const PeerRecord& router) co
   return has_tag(router.tags, rule.via);
 }
 
-bool RouteSelector::is_reported_online(const WgClientList::Client& client) const {
+std::optional<bool> RouteSelector::is_reported_online(const WgClientList::Client& client) const {
   const auto found = advertisements_.find(client.gateway);
-  return found != advertisements_.end() &&
-         std::ranges::count(advertisement_in(found->second).online_clients, client.id) > 0;
+  if (found == advertisements_.end()) return false;
+  const std::vector<Id>& online = advertisement_in(found->second).online_clients;
+  if (std::ranges::count(online, client.id) > 0) return true;
+  if (online.size() < wire::RouteAdvertisement::kOnlineClientsMax) return false;
+  return std::nullopt;
 }
 
 // --- Lookup
@@ -332,11 +335,11 @@ void RouteSelector::reconcile(Instant now) {
   kReconcileLimit.try_consume(now, reconcile_bucket_);
   wg_clients_.reconcile(now);
   advertise(now);
-  directory_service_->set_global(
-      now, DirectoryService::GlobalRole::kRouter,
-      !policy_.advertised.empty() || !wg_clients_.served_addresses().empty());
+  const bool is_gateway = wg_clients_.is_gateway();
+  directory_service_->set_global(now, DirectoryService::GlobalRole::kRouter,
+                                 !policy_.advertised.empty() || is_gateway);
   next_reconcile_.reset();
-  if (!wg_clients_.served_addresses().empty()) next_reconcile_ = now + kReconcileInterval;
+  if (is_gateway) next_reconcile_ = now + kReconcileInterval;
   update_local_state();
   update_clients(now);
   mark_changed_peers_stale();

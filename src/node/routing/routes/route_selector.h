@@ -40,7 +40,8 @@ class RouteSelector : Component {
   // Like RoutePolicy::find_conflict(), but also covers the overlay, WireGuard clients and
   // advertised routes.
   std::optional<LocalRange> find_conflict(const Prefix& range) const;
-  bool is_reported_online(const WgClientList::Client& client) const;
+  // Returns nullopt if the gateway has too many clients online to report on this one.
+  std::optional<bool> is_reported_online(const WgClientList::Client& client) const;
   // Matches the node's Id, its ACL tags, or a name that it holds.
   bool selects(const AcceptRule& rule, const Id& node) const;
 

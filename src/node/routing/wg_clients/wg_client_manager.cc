@@ -126,12 +126,17 @@ std::vector<Prefix> WgClientManager::served_addresses() const {
   return out;
 }
 
+bool WgClientManager::is_gateway() const {
+  return std::ranges::any_of(sessions_.wg_clients(),
+                             [](const auto& entry) { return entry.second->has_mesh_access(); });
+}
+
 std::vector<Id> WgClientManager::online_clients(Instant now) const {
   std::vector<Id> out;
   for (const auto& [name, client] : clients_.all()) {
     const Session* tunnel = tunnel_of(client);
-    if (tunnel && is_online(now, *tunnel) && out.size() < wire::kWgClientsMax)
-      out.push_back(client.id);
+    if (tunnel && is_online(now, *tunnel)) out.push_back(client.id);
+    if (out.size() == wire::RouteAdvertisement::kOnlineClientsMax) break;
   }
   return out;
 }
@@ -169,7 +174,7 @@ Result<void, Error> WgClientManager::check(const WgClientConfig& client) const {
           prefix.text() + " overlaps the overlay, in which only single addresses are allowed"));
     }
     const bool host_taken = prefix.is_host() && is_taken(prefix.address);
-    if (host_taken || std::ranges::count(sessions_.wg_client_prefixes(), prefix) > 0) {
+    if (host_taken || sessions_.find_wg_client(prefix)) {
       return Fail(add_client_error(Errc::kAddressInUse, client,
                                    "address already in use: " + prefix.text()));
     }
@@ -213,32 +218,16 @@ void WgClientManager::set_resolved(Instant now, std::string_view name,
 }
 
 const WgClientConfig* WgClientManager::find_configured(std::string_view name) const {
-  for (const auto& [handle, session] : sessions_.wg_clients()) {
-    if (!session->has_mesh_access() && session->wg_client->name == name)
-      return session->wg_client.get();
-  }
-  return nullptr;
+  const Session* session = sessions_.find_wg_client(name);
+  return session && !session->has_mesh_access() ? session->wg_client.get() : nullptr;
 }
 
 Session* WgClientManager::find_name(std::string_view name) const {
-  const std::string wanted = PeerSpec::parse(name, config_.network_name).name;
-  for (const auto& [handle, session] : sessions_.wg_clients()) {
-    if (session->wg_client->name == wanted) return session;
-  }
-  return nullptr;
+  return sessions_.find_wg_client(PeerSpec::parse(name, config_.network_name).name);
 }
 
 Session* WgClientManager::find_by_address(const Address& address) const {
-  Session* best = nullptr;
-  int best_length = -1;
-  for (const auto& [handle, session] : sessions_.wg_clients()) {
-    for (const Prefix& prefix : session->wg_client->allowed) {
-      if (prefix.length <= best_length || !prefix.contains(address)) continue;
-      best = session;
-      best_length = prefix.length;
-    }
-  }
-  return best;
+  return sessions_.find_wg_client(address);
 }
 
 }  // namespace ginnel::node

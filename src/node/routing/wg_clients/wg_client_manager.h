@@ -40,7 +40,9 @@ class WgClientManager : Component {
   Session* tunnel_of(const WgClientList::Client& client) const;
   // The addresses of those of clients() that have a tunnel here.
   std::vector<Prefix> served_addresses() const;
-  // For the route advertisement.
+  // Whether there are any.
+  bool is_gateway() const;
+  // For the route advertisement, and so at most as many as fit into it.
   std::vector<Id> online_clients(Instant now) const;
   static bool is_online(Instant now, const Session& session);
 
