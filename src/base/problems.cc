@@ -250,7 +250,8 @@ constexpr CodeEntry kCodes[] = {
     {HealthCode::kNoGateway, "E_NO_GATEWAY", Severity::kError,
      "The gateway of some WireGuard clients is offline or no longer a member, so they cannot reach "
      "the network. Hubs report this. Start the gateway, export the clients with another one, or "
-     "revoke them. See `ginnel nodes`."},
+     "revoke them. See `ginnel nodes`. As a warning from the gateway itself, it means that their "
+     "files have its former address or key. See `ginnel policy show`."},
     {HealthCode::kUdpBuffers, "E_UDP_BUFFERS", Severity::kWarning,
      "The system limit on socket receive buffers is low, so packet bursts may be dropped. `ginnel "
      "doctor --fix` raises net.core.rmem_max and wmem_max until reboot. Use /etc/sysctl.d to make "

@@ -665,6 +665,7 @@ void Daemon::add_route_problems(DaemonInfo& info) const {
   std::vector<doc::Problem>& out = info.shared_problems;
   std::ranges::copy(route_coverage_.outages(), std::back_inserter(out));
   std::ranges::copy(route_coverage_.stale_rules(), std::back_inserter(out));
+  std::ranges::copy(route_coverage_.lost_clients(), std::back_inserter(out));
   if (!routes_) return;
   Ranges blocked;
   for (const auto& [range, error] : routes_->blocked()) blocked.insert(range);

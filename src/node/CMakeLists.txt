@@ -9,6 +9,7 @@ endforeach()
 # Connects the subsystems.
 ginnel_module(node NODE
   SOURCES client_dns.cc forwarding_control.cc node.cc node_access.cc reachability.cc
+    wg_exports.cc
   DEPS ginnel_node_admin ginnel_node_sessions)
 
 if(NOT GINNEL_BUILD_TESTS)

@@ -70,6 +70,7 @@ Node::Node(Config config, LocalIdentity identity, const PersistentState& stored,
 
 void Node::start(Instant now, const PersistentState& stored) {
   Config& config = state_->config;
+  routing_->wg_clients.load_hub_moves(stored.hub_moves, stored.records);
   trust_->replication.start(now, stored);
   admin_->signer.start(stored);
   if (config.gossip) members_->cluster.start(now, stored, state_->rng.fork("gossip"));
@@ -272,6 +273,7 @@ void Node::records_changed(Instant now) {
     if (hub_ && hub_->review_leases(now, changes)) apply_trust(now);
     if (hub_) hub_->handle_records(now, changes);
     if (changes.affects_hubs()) paths_->hub_client.refresh_hubs(now);
+    if (changes.affects_hubs()) routing_->wg_clients.review_hubs();
     routing_->routes.handle_records(now, changes);
     coordination_->election.handle_records(now, changes.records);
   }

@@ -32,19 +32,5 @@ TrafficVerdict check_reachability(const Node& node, acl::Principal from, acl::Pr
 const WgClientList::Client* find_client(const Node& node, const acl::Principal& principal);
 // Also describes the routers and gateways that a large network has left out of the directory.
 acl::Principal router_principal(const Node& node, const Id& id);
-// The ranges that a client's AllowedIPs need for the routes that `policy` assigns to it.
-std::vector<Prefix> assigned_ranges(const Node& node, const acl::NetworkPolicy& policy,
-                                    const acl::Principal& client, const Id& gateway);
-
-// A client whose AllowedIPs do not match its routes.
-struct StaleExport {
-  std::string name;
-  std::vector<Prefix> missing;
-  std::vector<Prefix> obsolete;  // still enter the tunnel, but the policy no longer routes them
-};
-// The clients that need a new export once `after` has replaced `before`. The two may be the same.
-// If there is no record of a client's export, it is assumed to match `before`.
-std::vector<StaleExport> stale_exports(const Node& node, const acl::NetworkPolicy& before,
-                                       const acl::NetworkPolicy& after);
 
 }  // namespace ginnel::node

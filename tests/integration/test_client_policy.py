@@ -82,7 +82,7 @@ def test_client_gets_the_office_and_its_gateway_does_not(office):
     office.export("tablet", allowed=["10.0.0.0/8"])
     rules = f'allow = [{{from = ["phone", "tablet"], to = ["{OFFICE}"], what = ["*"]}}]\n'
     applied = office.apply(rules + office.route(["phone"]))
-    assert f"phone needs a new export to add {OFFICE}: ginnel wg export phone --replace" in applied
+    assert f"phone needs a new export to add {OFFICE}: ginnel wg export phone --keep-key" in applied
     assert "tablet needs" not in applied
     assert f"unreachable: the AllowedIPs of phone lack {OFFICE}" in hub.cli(
         "policy", "test", "phone", "share", "icmp", check=False)
@@ -121,6 +121,14 @@ def test_client_gets_the_office_and_its_gateway_does_not(office):
         hub.cli("policy", "test", "phone", "git.corp.example", "icmp")
 
 
+def test_gateways_own_route_does_not_narrow_an_assigned_range(office):
+    office.apply(OPEN + office.route(["*"], "10.2.0.0/16"))
+    assert_reaches(office.hub.ns, SERVER)
+    assert office.export("phone")[2:] == ["10.2.0.0/16"]
+    assert_reaches(office.hosts["phone"], SERVER)
+    assert "new export" not in office.hub.cli("policy", "show")
+
+
 def test_denial_cites_every_close_rule(office):
     office.apply(f'allow = [{{from = ["role=a"], to = ["{OFFICE}"], what = ["*"]}}, '
                  f'{{from = ["role=b"], to = ["{OFFICE}"], what = ["tcp/22"]}}, '
@@ -145,7 +153,7 @@ def test_client_resolves_through_its_assigned_exit_node(office):
     router.cli("route", "rm", EVERYTHING[0])
     wait_for("the exit node is gone", lambda: not office.test("phone", "internet")["reachable"])
     assert office.resolve("phone", "web.example") not in (EXIT_ANSWER, "192.0.2.99")
-    assert "phone needs a new export to remove 0.0.0.0/0, ::/0" in office.apply(OPEN)
+    assert re.search(r"phone needs a new export to add 10\.\S+, fd\S+ and to remove 0.0.0.0/0, ::/0", office.apply(OPEN))
 
 
 def test_export_has_the_assigned_exit_node_only_from_level_2(ginnel, workdir):

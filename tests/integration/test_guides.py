@@ -20,6 +20,7 @@ REQUIRED_PROGRAMS = {
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
     "routing": ["iptables"],
+    "runbooks": ["wg", "wireguard-go"],
     "servers-in-several-countries": ["iperf3"],
     "service-names": ["curl"],
     "small-company": ["curl", "wg", "wireguard-go"],

@@ -1,24 +1,30 @@
 """Upgrades a running network from the real previous release, and rolls it back. Run it with `./dev nightly upgrade`."""
+import collections
 import itertools
 import json
 import queue
 import random
+import re
 import socket
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from support import releases
 from support.daemon import Daemon, start_hub
+from support.host_lab import assert_reaches
 from support.hub_cluster import drop_packets_from
 from support.mesh import RELAYED
 from support.polling import TIMEOUT, wait_until
+from support.probes import query_dns
 from support.program import Program
 from support.upgrade.network import RECOVERY_SECONDS, Build, Network, eventually
 from support.upgrade.workloads import Kv, Lock, Messaging, Tcp, start_phone, worker_command
+from support.wireguard_go import WireGuardGo
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow, pytest.mark.requires("wg", "wireguard-go")]
 
@@ -237,6 +243,79 @@ def test_shared_secret_network(old, new, seed, workdir, exit_stack):
         assert_connected(guest, network)
         guest.stop()
     rollout.finish()
+
+
+def restart_with(node, build):
+    node.stop()
+    node.install(build)
+    node.up()
+
+
+@pytest.mark.parametrize("uses_shared_secret", [False, True])
+def test_files_of_the_previous_release_are_stale_only_after_a_move(old, new, uses_shared_secret, workdir, exit_stack):
+    network = Network(old, 1, exit_stack, workdir)
+    hub, bob = network.hub, network.bob
+    if uses_shared_secret:
+        network.start_with_secret()
+    else:
+        network.start_with_tokens()
+        bob.cli("route", "add", "10.9.1.0/24")
+        hub.cli("policy", "apply", "-", "--confirm",
+                text='allow = "all"\nroute = [{nodes = ["phone"], ranges = ["10.9.0.0/16"], via = ["bob"]}]\n')
+        eventually("the hub knows the subnet", lambda: "10.9.1.0/24" in hub.cli("route", "ls"))
+    phone = start_phone(network, exit_stack)
+    restart_with(hub, new)
+    assert_reaches(phone.ns, bob.addresses[0])
+    assert "new export" not in hub.cli("why", "phone")
+
+    moved = f"{network.guest_host.addresses[0]}:7700"
+    hub.cli("config", "set", "hub.public", moved)
+    restart_with(hub, new)
+    assert f"phone may need a new export to set Endpoint = {moved}" in hub.cli("why", "phone")
+    eventually("the hub warns", lambda: "E_NO_GATEWAY" in hub.health_codes())
+    assert ("10.9.0.0/16" in hub.cli("wg", "export", "phone", "--keep-key")) != uses_shared_secret
+    assert "new export" not in hub.cli("why", "phone")
+    eventually("the warning ends", lambda: "E_NO_GATEWAY" not in hub.health_codes())
+    restart_with(hub, old)
+    assert_reaches(phone.ns, bob.addresses[0])
+
+
+def test_gateway_with_a_thousand_clients(old, new, workdir, exit_stack):
+    """bob runs the previous release throughout. One wireguard-go takes the part of each client in turn."""
+    network = Network(old, 1, exit_stack, workdir)
+    network.start_with_tokens()
+    hub, alice, bob = network.hub, network.alice, network.bob
+    for node in (hub, alice):
+        restart_with(node, new)
+    with ThreadPoolExecutor(8) as pool:
+        files = list(pool.map(lambda number: hub.cli("wg", "export", f"phone-{number}"), range(1000)))
+    assert "at most 1,000 clients" in hub.call("wg", "export", "extra").stderr
+    phone = exit_stack.enter_context(WireGuardGo(network.phone_ns, workdir, "phone"))
+    phone.up([], [f"{hub.addresses[0]}/32"])
+
+    def use(file):
+        phone.load(re.sub(r"^(Address|DNS|MTU) .*\n", "", file, flags=re.M))
+        address, device = re.search(r"Address = (\S+),", file)[1], f"dev {phone.interface}"
+        phone.ns.ip([f"address flush {device}", f"address add {address} {device}",
+                     *(f"route replace {node.addresses[0]} {device}" for node in (hub, bob))])
+        assert_reaches(phone.ns, bob.addresses[0])
+        server, domain = re.search(r"DNS = (\S+), (\S+)", file).groups()
+        eventually("the client resolves names", lambda: query_dns(phone.ns, server, f"bob.{domain}") == bob.addresses[0])
+
+    def states(node):
+        return collections.Counter(row["state"] for row in node.json("peers")["peers"] if row["name"].startswith("phone-"))
+
+    for file in files[::-13]:
+        use(file)
+    assert states(hub)["online"] > 64
+    eventually("the previous release reads the list", lambda: states(bob) == {"online": 64, "down": 936})
+    eventually("the rest are not taken for offline", lambda: states(alice) == {"online": 64, "connecting": 936})
+    assert "known only to its gateway" in alice.cli("why", "phone-1")
+    assert "new export" not in hub.cli("policy", "show")
+    restart_with(hub, old)
+    use(files[500])
+    for node in (hub, alice, bob):
+        assert "E_UNREADABLE" not in node.health_codes()
 
 
 @pytest.fixture

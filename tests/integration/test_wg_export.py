@@ -21,6 +21,9 @@ ERRORS = [
     ("export hub --replace", 5,
      "ginnel: wg export: no WireGuard client is named hub [E_UNKNOWN_PEER]\n"
      "  -> ginnel --dir DIR nodes\n"),
+    ("export hub --keep-key", 5,
+     "ginnel: wg export: no WireGuard client is named hub [E_UNKNOWN_PEER]\n"
+     "  -> ginnel --dir DIR nodes\n"),
     ("export hub", 1,
      PREFIX + "hub cannot be added: name already in use [E_NAME_TAKEN]\n" + IN_USE_HINT),
     (f"export tablet --public-key {KEY}", 1,
@@ -95,6 +98,56 @@ def test_rotating_the_gateways_key_needs_confirmation(hub, phone):
     hub.run("key", "rotate", "--yes")
     after = hub.run("key", "ls").split()[-1]
     assert after != before and f"PublicKey = {after}" in wg(hub, f"export phone --replace --public-key {KEY}").stdout
+
+
+def stale_files(hub):
+    return {row.pop("name"): row for row in json.loads(hub.run("--json", "policy", "show")).get("stale_exports", [])}
+
+
+def reconfigure(hub, *settings):
+    hub.stop()
+    for key, value in settings:
+        hub.run("config", "set", key, value)
+    hub.up()
+
+
+def test_whole_export_is_compared(hub):
+    reconfigure(hub, ("hub.public", "192.0.2.1:7700"))
+    for name, endpoint in dict(auto="auto", same="192.0.2.1:7700", forwarded="192.0.2.9:1", named="vpn.example.org:1").items():
+        wg(hub, f"export {name} --endpoint {endpoint}").check_returncode()
+    assert not stale_files(hub)
+
+    reconfigure(hub, ("hub.public", "192.0.2.2:7700"), ("tun.mtu", "1300"))
+    unmoved = {"missing": [], "obsolete": [], "mtu": 1300}
+    moved = unmoved | {"endpoint": "192.0.2.2:7700"}
+    assert stale_files(hub) == {"auto": moved, "same": moved, "forwarded": moved | {"unverified": True}, "named": unmoved}
+    assert "auto needs a new export to set Endpoint = 192.0.2.2:7700 and to set MTU = 1300" in hub.run("why", "auto")
+    wait_for("the gateway warns", lambda: "exported: auto, forwarded, same" in str(hub.health("E_NO_GATEWAY")))
+
+    assert "--endpoint auto" in hub.call("wg", "export", "same", "--keep-key").stderr
+    for name in ("auto", "same", "forwarded", "named"):
+        result = wg(hub, f"export {name} --keep-key --endpoint auto")
+        assert "change MTU, Endpoint\n" in result.stderr and "\nPrivateKey" not in result.stdout
+    assert not stale_files(hub)
+    assert "--replace" not in hub.run("audit")
+
+    hub.run("key", "rotate", "--yes")
+    wait_for("the new key is listed", lambda: stale_files(hub).get("auto", {}).get("public_key") == hub.run("key", "ls").split()[-1])
+
+
+def test_moved_hub_lists_exports_without_a_profile(hub):
+    hub.stop()
+    state_db.delete(hub.dir, "record/25/*")  # the level
+    hub.run("config", "set", "hub.public", "192.0.2.1:7700")
+    hub.up()
+    wg(hub, f"export phone --public-key {KEY} --endpoint auto").check_returncode()
+    reconfigure(hub, ("hub.public", '["192.0.2.1:7700", "192.0.2.3:7700"]'))
+    assert not stale_files(hub), "the hub has a new record, but has not moved"
+    reconfigure(hub, ("hub.public", "192.0.2.2:7700"))
+    reconfigure(hub)
+    assert "phone may need a new export to set Endpoint = 192.0.2.2:7700" in hub.run("policy", "show")
+    assert KEY in wg(hub, "export phone --keep-key --endpoint auto").stdout
+    assert not stale_files(hub)
 
 
 def test_errors(hub, phone):

@@ -81,9 +81,10 @@ void print_exported(Context& context, const Arguments& arguments, doc::WgExport 
 
 struct EncodedKeyPair {
   std::string public_key;
-  std::string private_key;  // empty with --public-key
+  std::string private_key;  // empty with --public-key, and both with --keep-key
 };
 Result<EncodedKeyPair, Error> client_keys(const Arguments& arguments) {
+  if (arguments.has("--keep-key")) return EncodedKeyPair();
   if (arguments.has("--public-key")) return EncodedKeyPair{arguments.get("--public-key"), ""};
   const auto seed = io::entropy();
   if (!seed) return Fail(seed.error());
@@ -105,7 +106,7 @@ Outcome run_wg_export(Context& context, const Arguments& arguments) {
                                .endpoint = arguments.get("--endpoint"),
                                .tags = arguments.all("--tag"),
                                .exit = arguments.has("--exit"),
-                               .replace = arguments.has("--replace"),
+                               .replace = arguments.has("--replace") || arguments.has("--keep-key"),
                                .tenure = *tenure,
                                .no_exit = arguments.has("--no-exit"),
                                .no_dns = arguments.has("--no-dns"),
@@ -127,7 +128,7 @@ std::vector<Command> wg_commands() {
        .summary = "Add a WireGuard client and print its configuration",
        .examples = {"ginnel wg export phone --via hub-a --qr",
                     "ginnel wg export pc --fallback-dns 192.0.2.53 > pc.conf",
-                    "ginnel wg export laptop --public-key KEY"},
+                    "ginnel wg export phone --keep-key"},
        .groups = {{.title = "Export",
                    .flags = {{.name = "--via",
                               .value = "NODE",
@@ -135,6 +136,8 @@ std::vector<Command> wg_commands() {
                               .default_value = "this node"},
                              {.name = "--replace",
                               .description = "give an existing client a new key or gateway"},
+                             {.name = "--keep-key",
+                              .description = "like --replace, but the client keeps its key"},
                              {.name = "--qr",
                               .description = "print a QR code for the WireGuard app"},
                              {.name = "--exit",
@@ -168,9 +171,12 @@ std::vector<Command> wg_commands() {
            "the gateway's routes. The gateway needs a "
            "public address, and can read and forge the client's traffic. This node needs an admin "
            "key or, in a shared-secret network, must be the gateway. --replace keeps the gateway "
-           "and every setting that you do not give again.",
+           "and every setting that you do not give again. `ginnel policy show` lists the clients "
+           "whose files are stale.",
        .conflicts = {{"--qr", "--public-key"},
                      {"--qr", "--json"},
+                     {"--qr", "--keep-key"},
+                     {"--keep-key", "--public-key"},
                      {"--exit", "--no-exit"},
                      {"--no-dns", "--fallback-dns"}}},
   };

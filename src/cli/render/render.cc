@@ -493,11 +493,22 @@ std::string render_name_lookup(const doc::NameLookup& lookup) {
 }
 
 std::string render_stale_export(const doc::StaleExport& client) {
-  std::vector<std::string> changes;
+  std::vector<std::string> changes, tunnel;
   if (!client.missing.empty()) changes.push_back("add " + join_text(client.missing, ", "));
   if (!client.obsolete.empty()) changes.push_back("remove " + join_text(client.obsolete, ", "));
-  return client.name + " needs a new export to " + join_text(changes, " and to ") +
-         ": ginnel wg export " + client.name + " --replace\n";
+  if (!client.dns.empty()) changes.push_back("set DNS = " + join_text(client.dns, ", "));
+  if (client.mtu) changes.push_back("set MTU = " + std::to_string(*client.mtu));
+  if (!client.endpoint.empty()) tunnel.push_back("set Endpoint = " + client.endpoint);
+  if (!client.public_key.empty()) tunnel.push_back("set PublicKey = " + client.public_key);
+  const auto line = [&](const char* verb, const std::vector<std::string>& list) {
+    if (list.empty()) return std::string();
+    return printable(client.name + verb + " a new export to " + join_text(list, " and to ") +
+                     ": ginnel wg export " + client.name + " --keep-key") +
+           "\n";
+  };
+  if (client.unverified) return line(" may need", tunnel) + line(" needs", changes);
+  changes.insert(changes.begin(), tunnel.begin(), tunnel.end());
+  return line(" needs", changes);
 }
 
 std::string render_why(const doc::Why& report, const Style& style) {

@@ -245,6 +245,9 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   if (principal) out.access = describe_access(core, *principal);
   if (const auto* client = principal ? node::find_client(core, *principal) : nullptr) {
     out.client = describe_client(core, *principal, *client);
+    for (doc::StaleExport& stale : policy_.stale_exports()) {
+      if (stale.name == client->name) out.client->stale_export = std::move(stale);
+    }
     out.refused = policy_.recent_denials(client->name);
     if (client->gateway == core.self().id) return responder.ok(doc::encode(out));
     next_hop = client->gateway.text();

@@ -6,6 +6,7 @@
 #include "config/policy_file.h"
 #include "config/rules.h"
 #include "daemon/api/traffic_report.h"
+#include "daemon/api/wg_client_api.h"
 #include "daemon/dns/name_publisher.h"
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
@@ -94,7 +95,14 @@ PolicyApi::PolicyApi(runtime::Engine& engine, admin::AdminApi& admin, const Over
 void PolicyApi::show(const local_api::Responder& responder) {
   doc::Policy policy = admin::show_policy(node_);
   add_dns_state(policy);
+  policy.stale_exports = stale_exports();
   responder.ok(doc::encode(policy));
+}
+
+std::vector<doc::StaleExport> PolicyApi::stale_exports() const {
+  const acl::NetworkPolicy& policy = node_.access().network().policy();
+  const node::OwnExport own = own_export(engine_, overlay_dns_, host_);
+  return admin::list_stale_exports(node_, policy, policy, &own);
 }
 
 void PolicyApi::diff(const doc::PolicyFileRequest& request, const local_api::Responder& responder) {

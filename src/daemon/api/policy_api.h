@@ -24,6 +24,8 @@ class PolicyApi {
   void apply(const nlohmann::json& body, const local_api::Responder& responder);
   void confirm(const nlohmann::json& body, const local_api::Responder& responder);
   void rollback(const nlohmann::json& body, const local_api::Responder& responder);
+  // The WireGuard clients whose files differ from what an export would give them now.
+  std::vector<doc::StaleExport> stale_exports() const;
   // Recent ACL denials between this node and `peer`, for `ginnel why`.
   std::vector<doc::Denial> recent_denials(std::string_view peer) const;
   // Explains why `peer`, a name, Id or address, is gone if it has passed its end date.

@@ -30,9 +30,9 @@ std::string route_hint(const node::Node& node, const acl::Principal& from, const
   if (verdict.route_problem.empty()) {
     if (!verdict.may_need_export) return "";
     return "the AllowedIPs of " + user.name + " are not on record; if they lack " +
-           verdict.range->text() + ": ginnel wg export " + user.name + " --replace";
+           verdict.range->text() + ": ginnel wg export " + user.name + " --keep-key";
   }
-  if (verdict.needs_export) return "ginnel wg export " + user.name + " --replace";
+  if (verdict.needs_export) return "ginnel wg export " + user.name + " --keep-key";
   const node::WgClientList::Client* client = node::find_client(node, user);
   const Id owner = client ? client->gateway : user.id;
   const bool involves_host = from.name.empty() || to.name.empty();
@@ -190,9 +190,6 @@ doc::WhyClient describe_client(const node::Node& node, const acl::Principal& pri
   for (const AcceptRule& rule : routes.settings().policy.accept) {
     if (std::ranges::none_of(served, [&](const Prefix& range) { return rule.applies_to(range); }))
       out.routes.push_back({rule.range->text(), rule.via, "waiting", "not advertised"});
-  }
-  for (doc::StaleExport& stale : admin::list_stale_exports(node, policy, policy)) {
-    if (stale.name == client.name) out.stale_export = std::move(stale);
   }
   return out;
 }

@@ -1,5 +1,8 @@
 #include "daemon/api/wg_choices.h"
 
+#include <set>
+
+#include "base/join_text.h"
 #include "base/printable.h"
 #include "base/route_rule.h"
 
@@ -127,6 +130,36 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
   // Too many ranges would make the record invalid, and the choices would be lost with it.
   if (out.allowed_ips.size() > records::WgProfile::kRangesMax) out.allowed_ips.clear();
   return out;
+}
+
+std::string describe_changes(const records::WgProfile& before, const records::WgProfile& after) {
+  const auto endpoint_of = [](const records::WgProfile& x) {
+    return x.choices.endpoint.empty() ? x.settings->endpoint : x.choices.endpoint;
+  };
+  const auto ranges_of = [](const records::WgProfile& x) {
+    return std::set(x.allowed_ips.begin(), x.allowed_ips.end());
+  };
+  // The lines that a profile without settings does not record count as unchanged.
+  const bool is_complete = before.settings.has_value();
+  const records::WgGatewaySettings& old = is_complete ? *before.settings : *after.settings;
+  const bool has_other_resolvers =
+      old.dns != after.settings->dns ||
+      before.choices.fallback_resolvers != after.choices.fallback_resolvers;
+  const bool has_other_tunnel = std::ranges::any_of(before.allowed_ips, is_exit) !=
+                                std::ranges::any_of(after.allowed_ips, is_exit);
+  std::vector<std::string> lines;
+  if (before.has_dns != after.has_dns || (after.has_dns && has_other_resolvers) ||
+      (has_other_tunnel && !after.choices.fallback_resolvers.empty()))
+    lines.emplace_back("DNS");
+  if (old.mtu != after.settings->mtu) lines.emplace_back("MTU");
+  if (old.key != after.settings->key) lines.emplace_back("PublicKey");
+  if (is_complete && endpoint_of(before) != endpoint_of(after)) lines.emplace_back("Endpoint");
+  if (ranges_of(before) != ranges_of(after)) lines.emplace_back("AllowedIPs");
+  if (is_complete && lines.empty()) return "nothing has changed since the last export";
+  const std::string change = lines.empty() ? "" : "change " + join_text(lines, ", ");
+  if (is_complete) return "on the client, " + change;
+  return "on the client, " + change + (lines.empty() ? "" : ", and ") +
+         "compare the lines that are not on record: MTU, PublicKey, Endpoint";
 }
 
 }  // namespace ginnel::daemon

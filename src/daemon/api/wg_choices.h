@@ -20,4 +20,7 @@ Result<records::WgProfile, Error> apply_choices(const doc::WgExportRequest& requ
                                                 const records::WgChoices& choices,
                                                 doc::WgExport& settings);
 
+// Names the lines in which two exports differ. `after` must have its settings.
+std::string describe_changes(const records::WgProfile& before, const records::WgProfile& after);
+
 }  // namespace ginnel::daemon

@@ -12,7 +12,6 @@
 #include "local_api/http/error_document.h"
 #include "local_api/status/peers.h"
 #include "node/messaging/message_sender.h"
-#include "node/reachability.h"
 #include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
@@ -35,14 +34,20 @@ json parse_remote_document(ConstBytes bytes) {
 }
 
 // The overlay plus the routes that this node advertises or uses.
+std::vector<Prefix> gateway_ranges(const runtime::Engine& engine) {
+  const node::Node& node = engine.node();
+  std::vector<Prefix> out = node.local_endpoints().overlay();
+  for (const AdvertisedRoute& own : engine.config().routes.advertise) out.push_back(own.range);
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (is_in_use(node, entry)) out.push_back(entry.range);
+  }
+  return out;
+}
+
 Result<std::vector<std::string>, Error> exported_ranges(const runtime::Engine& engine,
                                                         const doc::WgExportRequest& request) {
   const node::Node& node = engine.node();
-  std::vector<Prefix> ranges = node.local_endpoints().overlay();
-  for (const AdvertisedRoute& own : engine.config().routes.advertise) ranges.push_back(own.range);
-  for (const node::RouteEntry& entry : node.routes().entries()) {
-    if (is_in_use(node, entry)) ranges.push_back(entry.range);
-  }
+  std::vector<Prefix> ranges = gateway_ranges(engine);
   const bool has_exit = std::erase_if(ranges, is_exit) > 0;
   if (request.exit && !has_exit) {
     return Fail(export_usage_error(request,
@@ -78,6 +83,10 @@ Result<std::string, Error> exported_endpoint(const runtime::Engine& engine,
           std::to_string(engine.local().port) + " and pass --endpoint HOST:PORT"));
 }
 
+bool keeps_key(const doc::WgExportRequest& request) {
+  return request.replace && request.public_key.empty();
+}
+
 Result<node::WgClientOptions, Error> parse_client(const node::Node& node,
                                                   const doc::WgExportRequest& request) {
   if (!config::is_node_name(request.name)) {
@@ -87,7 +96,9 @@ Result<node::WgClientOptions, Error> parse_client(const node::Node& node,
   const auto tags = config::parse_tags(request.tags);
   if (!tags)
     return Fail(export_usage_error(request, "tags must be KEY=VALUE", "example: --tag role=ops"));
-  const auto key = crypto::SessionPublic::from_base64(request.public_key);
+  // A key that is kept is looked up when the client is signed, since it may be replaced meanwhile.
+  const auto key = keeps_key(request) ? crypto::SessionPublic()
+                                      : crypto::SessionPublic::from_base64(request.public_key);
   if (!key) {
     return Fail(export_usage_error(
         request, "invalid WireGuard public key: expected 44 base64 characters", "wg pubkey"));
@@ -106,6 +117,20 @@ records::WgChoices inherited_choices(const std::optional<records::WgClientState>
   records::WgChoices out = previous->profile->as<records::WgProfile>().choices;
   if (gateway != previous->gateway) out.endpoint.clear();  // it leads to the old gateway
   return out;
+}
+
+// Repeating an address that the gateway may have left would put a dead file on record as current.
+Result<void, Error> check_inherited_endpoint(const node::Node& node,
+                                             const doc::WgExportRequest& request,
+                                             const records::WgClientState& previous,
+                                             const records::WgChoices& choices) {
+  if (!request.endpoint.empty() || choices.endpoint.empty()) return {};
+  const std::string current = node::tunnel_change(node, previous).endpoint;
+  if (current.empty()) return {};
+  return Fail(export_usage_error(request,
+                                 "the client was exported with --endpoint " + choices.endpoint +
+                                     ", but its gateway is now at " + current,
+                                 "add --endpoint auto, or --endpoint HOST:PORT"));
 }
 
 // The DNS choices do not concern the gateway.
@@ -131,6 +156,7 @@ std::optional<std::string> store_profile(node::Node& node, const records::WgClie
   profile.id = client.id;
   profile.key = client.key;
   profile.gateway = client.gateway;
+  if (!node.admin_signer().check_level(profile)) profile.settings.reset();
   const auto stored = node.admin().set_wg_profile(io::now(), profile);
   if (stored) return std::nullopt;
   if (std::ranges::none_of(profile.allowed_ips, is_exit)) return consequence + stored.error().text;
@@ -154,15 +180,31 @@ acl::NetworkPolicy without_exit_nodes(acl::NetworkPolicy policy) {
 }
 
 // Adds the routes that the policy assigns to the client to those of its gateway.
-void add_assigned_ranges(const std::vector<Prefix>& assigned, std::vector<std::string>& ranges) {
-  if (std::ranges::any_of(assigned, is_exit)) ranges.clear();
-  std::vector<Prefix> present;
-  for (const std::string& text : ranges) {
-    if (const auto range = Prefix::parse(text)) present.push_back(*range);
+Result<void, Error> add_assigned_ranges(const node::Node& node, const doc::WgExportRequest& request,
+                                        const std::vector<Prefix>& assigned,
+                                        std::vector<std::string>& texts) {
+  std::vector<Prefix> offered;
+  for (const std::string& text : std::exchange(texts, {})) {
+    const auto range = Prefix::parse(text);
+    if (!range) return Fail(export_usage_error(request, "the gateway sent an invalid range", ""));
+    offered.push_back(*range);
   }
-  for (const Prefix& range : assigned) {
-    if (!any_covers(present, range)) ranges.push_back(range.text());
-  }
+  for (const Prefix& range : node::allowed_ips(node, offered, assigned))
+    texts.push_back(range.text());
+  return {};
+}
+
+// Without the key, which sign_client() adds.
+records::WgGatewaySettings recorded_settings(const node::Node& node, const Id& gateway,
+                                             const records::WgChoices& choices,
+                                             const doc::WgExport& settings) {
+  records::WgGatewaySettings out{.endpoint = settings.node.endpoint,
+                                 .mtu = static_cast<std::uint16_t>(settings.mtu.value_or(0)),
+                                 .dns = settings.dns};
+  if (choices.endpoint.empty()) return out;
+  const std::vector<std::string> own = node::gateway_endpoints(node, gateway);
+  out.endpoint = own.empty() ? "" : own.front();
+  return out;
 }
 
 std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
@@ -174,21 +216,31 @@ std::vector<std::string> address_texts(const std::vector<Address>& addresses) {
 }  // namespace
 
 // The DNS server starts with the first client, so its address is a prediction.
+node::OwnExport own_export(const runtime::Engine& engine, const OverlayDns& overlay_dns,
+                           const HostView& host) {
+  node::OwnExport out{.ranges = gateway_ranges(engine),
+                      .dns = {},
+                      .mtu = static_cast<std::uint16_t>(tun_mtu(engine.config()))};
+  std::erase_if(out.ranges, is_exit);
+  const std::vector<Address> addresses = host.tun_addresses();
+  if (!overlay_dns.failure() && !addresses.empty())
+    out.dns = {addresses.front().text(), overlay_dns.names().domain()};
+  return out;
+}
+
 Result<doc::WgExport, Error> WgClientApi::gateway_settings(
     const doc::WgExportRequest& request) const {
   const auto endpoint = exported_endpoint(engine_, request);
   if (!endpoint) return Fail(endpoint.error());
   const auto ranges = exported_ranges(engine_, request);
   if (!ranges) return Fail(ranges.error());
+  const node::OwnExport own = own_export(engine_, overlay_dns_, host_);
   doc::WgExport out{
-      .mtu = tun_mtu(engine_.config()), .allowed_ips = *ranges, .node = {.endpoint = *endpoint}};
-  const std::vector<Address> addresses = host_.tun_addresses();
+      .mtu = own.mtu, .allowed_ips = *ranges, .dns = own.dns, .node = {.endpoint = *endpoint}};
   if (const auto& failure = overlay_dns_.failure()) {
     out.warning = failure->text;
-  } else if (addresses.empty()) {
+  } else if (own.dns.empty()) {
     out.warning = "DNS for WireGuard clients is unavailable: no TUN device";
-  } else {
-    out.dns = {addresses.front().text(), overlay_dns_.names().domain()};
   }
   return out;
 }
@@ -209,9 +261,13 @@ void WgClientApi::add_client_if(const Precondition& may_sign, const ExportCall& 
   if (previous && !previous->is_orphaned && !call.request.via) client.gateway = previous->gateway;
   const auto choices = merge_choices(call.request, inherited_choices(previous, client.gateway));
   if (!choices) return responder.fail(choices.error());
+  if (previous) {
+    const auto checked = check_inherited_endpoint(node, call.request, *previous, *choices);
+    if (!checked) return responder.fail(checked.error());
+  }
 
   const auto ranges_under = [&](const acl::NetworkPolicy& policy) {
-    return node::assigned_ranges(node, policy, future_principal(client, previous), client.gateway);
+    return node::assigned_ranges(node, policy, future_principal(client, previous));
   };
   const acl::NetworkPolicy& policy = node.access().network().policy();
   std::vector<Prefix> assigned = ranges_under(policy);
@@ -224,7 +280,7 @@ void WgClientApi::add_client_if(const Precondition& may_sign, const ExportCall& 
   // With an exit node from the policy, the gateway needs none of its own.
   if (std::ranges::any_of(assigned, is_exit)) request.exit = false;
 
-  const OnSettings on_settings = [=, this](Settings settings) {
+  const OnSettings on_settings = [=, this, &node](Settings settings) {
     if (!settings) return responder.fail(settings.error());
     settings->notes.clear();
     if (previous && !previous->profile) {
@@ -237,9 +293,12 @@ void WgClientApi::add_client_if(const Precondition& may_sign, const ExportCall& 
           "this export lacks the exit node that the policy assigns; run `ginnel level --raise`, "
           "and export the client again");
     }
-    add_assigned_ranges(assigned, settings->allowed_ips);
-    const auto profile = apply_choices(call.request, *choices, *settings);
+    const auto added = add_assigned_ranges(node, call.request, assigned, settings->allowed_ips);
+    if (!added) return responder.fail(added.error());
+    auto of_gateway = recorded_settings(node, client.gateway, *choices, *settings);
+    auto profile = apply_choices(call.request, *choices, *settings);
     if (!profile) return responder.fail(profile.error());
+    profile->settings = std::move(of_gateway);
     sign_client(call, client, *profile, *settings, may_sign, admin::respond_to(responder));
   };
   if (client.gateway == node.self().id) return on_settings(gateway_settings(request));
@@ -251,7 +310,7 @@ void WgClientApi::add_client_if(const Precondition& may_sign, const ExportCall& 
 
 // The gateway's settings go only into the profile, which grants nothing. Its key comes from its
 // certificate.
-void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& client,
+void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOptions& options,
                               const records::WgProfile& profile, const doc::WgExport& settings,
                               const Precondition& may_sign, const admin::AdminApi::Done& done) {
   node::Node& node = engine_.node();
@@ -259,6 +318,10 @@ void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOption
   const auto sign = [=, this, &node]() -> admin::Response {
     if (engine_.disk_error()) return Fail(*engine_.disk_error());
     if (auto allowed = may_sign(); !allowed) return Fail(allowed.error());
+    node::WgClientOptions client = options;
+    const auto previous =
+        keeps_key(call.request) ? node.admin().find_client(client.name) : std::nullopt;
+    if (previous) client.key = previous->key;
     const node::Peer* peer = node.directory().find(client.gateway);
     if (!peer && client.gateway != node.self().id)
       return Fail(Error{Errc::kUnknownPeer, "the gateway is no longer a member", "ginnel peers"});
@@ -267,7 +330,11 @@ void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOption
                                 : node.admin().add_wg_client(io::now(), client);
     if (!added) return Fail(added.error());
     doc::WgExport out = settings;
-    if (auto note = store_profile(node, *added, profile)) out.notes.push_back(*std::move(note));
+    records::WgProfile current = profile;
+    current.settings->key = gateway.session_key;
+    if (previous && previous->profile)
+      out.notes.push_back(describe_changes(previous->profile->as<records::WgProfile>(), current));
+    if (auto note = store_profile(node, *added, current)) out.notes.push_back(*std::move(note));
     out.name = client.name;
     out.public_key = client.key.base64();
     out.addresses = address_texts(added->addresses);
@@ -278,11 +345,11 @@ void WgClientApi::sign_client(const ExportCall& call, const node::WgClientOption
     return doc::encode(out);
   };
   // Storing or delivering the record can fail after it was signed.
-  const bool existed = node.clients().holder_of_name(client.name).has_value();
+  const bool existed = node.clients().holder_of_name(options.name).has_value();
   admin_.run(call.credentials, sign, [=, &node](const admin::Response& response) {
-    if (response || existed || !node.clients().find(client.name)) return done(response);
+    if (response || existed || !node.clients().find(options.name)) return done(response);
     done(Fail(Error{response.error().code, response.error().text,
-                    "then run `ginnel revoke " + client.name + "`, and export it again"}));
+                    "then run `ginnel revoke " + options.name + "`, and export it again"}));
   });
 }
 

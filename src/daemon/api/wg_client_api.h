@@ -7,9 +7,14 @@
 #include "local_api/doc/wg_client.h"
 #include "node/admin/administration.h"
 #include "node/core/events.h"
+#include "node/wg_exports.h"
 #include "runtime/engine/engine.h"
 
 namespace ginnel::daemon {
+
+// What this node would put into an export now, if it were the client's gateway.
+node::OwnExport own_export(const runtime::Engine& engine, const OverlayDns& overlay_dns,
+                           const HostView& host);
 
 class WgClientApi {
  public:
@@ -32,7 +37,7 @@ class WgClientApi {
   using Settings = Result<doc::WgExport, Error>;  // the part that depends only on the gateway
   using OnSettings = std::function<void(const Settings&)>;
 
-  void sign_client(const ExportCall& call, const node::WgClientOptions& client,
+  void sign_client(const ExportCall& call, const node::WgClientOptions& options,
                    const records::WgProfile& profile, const doc::WgExport& settings,
                    const Precondition& may_sign, const admin::AdminApi::Done& done);
   Settings read_reply(const node::RequestCompleted& completed) const;

@@ -11,10 +11,13 @@
 #include "local_api/status/subjects.h"
 #include "node/node.h"
 #include "node/routing/acl/acl_enforcer.h"
+#include "node/wg_exports.h"
 
 namespace ginnel::daemon {
 namespace {
 
+// The check visits each of up to a thousand clients.
+constexpr Nanoseconds kClientCheckInterval = 5s;
 // The time that a starting node gets to learn the policy and the routers.
 constexpr Nanoseconds kRouteSettleTime = 10s;
 // The names or ranges that a problem's text spells out.
@@ -244,6 +247,22 @@ std::vector<doc::Problem> find_stale_rules(const runtime::Engine& engine) {
   return out;
 }
 
+// A WireGuard client cannot report that it no longer finds its gateway.
+std::vector<doc::Problem> find_lost_clients(const node::Node& node) {
+  std::vector<std::string> names;
+  for (const auto& [name, client] : node.clients().all()) {
+    if (client.gateway == node.self().id && !node::tunnel_change(node, client).empty())
+      names.push_back(name);
+  }
+  if (names.empty()) return {};
+  const Error error{Errc::kUnreachable,
+                    "this node's address or key has changed since these WireGuard clients were "
+                    "exported: " +
+                        join_first(names, kListedMax),
+                    "`ginnel policy show` lists what each must change"};
+  return {health_problem(HealthCode::kNoGateway, error, "", Severity::kWarning)};
+}
+
 void replace_and_log(std::vector<doc::Problem>& known, std::vector<doc::Problem> found) {
   for (const doc::Problem& problem : found) {
     if (std::ranges::count(known, problem.text, &doc::Problem::text) == 0)
@@ -272,6 +291,10 @@ void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
   if (uptime >= kRouteSettleTime) {
     found = find_outages(engine);
     replace_and_log(stale_rules_, find_stale_rules(engine));
+  }
+  if (uptime >= std::max(kRouteSettleTime, next_client_check_)) {
+    next_client_check_ = uptime + kClientCheckInterval;
+    replace_and_log(lost_clients_, find_lost_clients(engine.node()));
   }
   if (expects_exit && !has_exit) {
     found.add({Errc::kUnreachable,

@@ -21,10 +21,13 @@ class RouteCoverage {
   std::string subject_for(const node::Node& node, const Address& destination) const;
   // The rules in `routes.accept` that select no router. Only this node's owner can correct them.
   const std::vector<doc::Problem>& stale_rules() const { return stale_rules_; }
+  // This node's WireGuard clients whose files no longer lead to it.
+  const std::vector<doc::Problem>& lost_clients() const { return lost_clients_; }
 
  private:
   std::optional<bool> had_assigned_exit_;  // since the kill switch was turned on; persistent
-  std::vector<doc::Problem> outages_, stale_rules_;
+  std::vector<doc::Problem> outages_, stale_rules_, lost_clients_;
+  Nanoseconds next_client_check_{};         // as an uptime
   std::map<Prefix, std::string> subjects_;  // of the ranges in outages_
 };
 

@@ -9,6 +9,10 @@
 #include "proto/records/registry.h"
 #include "store/signing_key_file.h"
 
+namespace ginnel::node {
+struct OwnExport;
+}
+
 namespace ginnel::admin {
 
 // --- Calls that sign with the admin key (commands.cc)
@@ -46,7 +50,8 @@ Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
 // See node::stale_exports().
 std::vector<doc::StaleExport> list_stale_exports(const node::Node& node,
                                                  const acl::NetworkPolicy& before,
-                                                 const acl::NetworkPolicy& after);
+                                                 const acl::NetworkPolicy& after,
+                                                 const node::OwnExport* own = nullptr);
 doc::Policy show_policy(const node::Node& node);
 Result<doc::PolicyDiff, Error> diff_policy(node::Node& node, const doc::PolicyFileRequest& request);
 Result<doc::PolicyChange, Error> apply_policy(node::Node& node,

@@ -6,8 +6,8 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/http/error_document.h"
-#include "node/reachability.h"
 #include "node/routing/acl/acl_enforcer.h"
+#include "node/wg_exports.h"
 
 namespace ginnel::admin {
 namespace {
@@ -180,10 +180,19 @@ Result<doc::PolicyChange, Error> change_policy(node::Node& node, const auto& cha
 
 std::vector<doc::StaleExport> list_stale_exports(const node::Node& node,
                                                  const acl::NetworkPolicy& before,
-                                                 const acl::NetworkPolicy& after) {
+                                                 const acl::NetworkPolicy& after,
+                                                 const node::OwnExport* own) {
   std::vector<doc::StaleExport> out;
-  for (const auto& [name, missing, obsolete] : node::stale_exports(node, before, after))
-    out.push_back({name, term_texts(missing), term_texts(obsolete)});
+  for (const node::StaleExport& stale : node::stale_exports(node, before, after, own)) {
+    out.push_back({.name = stale.name,
+                   .missing = term_texts(stale.missing),
+                   .obsolete = term_texts(stale.obsolete),
+                   .endpoint = stale.tunnel.endpoint,
+                   .public_key = stale.tunnel.key ? stale.tunnel.key->base64() : "",
+                   .dns = stale.dns,
+                   .mtu = stale.mtu,
+                   .unverified = stale.tunnel.is_unverified});
+  }
   return out;
 }
 

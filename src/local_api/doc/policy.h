@@ -11,12 +11,18 @@ struct PolicyRule {
   GINNEL_FIELDS(from, to, what)
 };
 
-// A WireGuard client whose AllowedIPs do not match the policy's routes.
+// What a WireGuard client must change in its file. A setting that needs no change is empty.
 struct StaleExport {
   std::string name;
   std::vector<std::string> missing;
   std::vector<std::string> obsolete;
-  GINNEL_FIELDS(name, missing, obsolete)
+  std::string endpoint{};
+  std::string public_key{};  // the gateway's
+  std::vector<std::string> dns{};
+  std::optional<std::size_t> mtu{};
+  bool unverified = false;  // it is not certain that `endpoint` and `public_key` must change
+  GINNEL_FIELDS(name, missing, obsolete, (endpoint, omit_empty), (public_key, omit_empty),
+                (dns, omit_empty), (mtu, omit_null), (unverified, omit_empty))
 };
 
 // How a name from the policy's DNS settings resolves.

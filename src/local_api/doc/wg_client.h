@@ -7,7 +7,7 @@ namespace ginnel::doc {
 // With `replace`, a field that is empty or false keeps the client's previous setting.
 struct WgExportRequest {
   std::string name;
-  std::string public_key;          // base64
+  std::string public_key;          // base64; with `replace`, empty keeps the client's key
   std::optional<std::string> via;  // the gateway, if it is another node
   std::string endpoint;            // "HOST:PORT", or "auto" to detect it
   std::vector<std::string> tags;   // "key=value"

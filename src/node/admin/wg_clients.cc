@@ -100,15 +100,25 @@ Result<records::WgClientState, Error> Administration::add_wg_client(
 
 Result<records::WgClientState, Error> Administration::rebind_wg_client(
     Instant now, const WgClientOptions& options) {
-  if (auto allowed = signer_.check("replace a WireGuard client"); !allowed)
-    return Fail(allowed.error());
   const auto client = find_client(options.name);
+  const bool is_same = client && client->key == options.key && client->gateway == options.gateway;
+  const std::string action = "replace a WireGuard client";
+  if (auto allowed = is_same ? check_client_signer(action, options.gateway) : signer_.check(action);
+      !allowed)
+    return Fail(allowed.error());
   if (!client)
     return Fail(Error{Errc::kUnknownPeer, "no WireGuard client is named " + options.name,
                       hints::kListNodes});
   if (!options.tags.empty() || !options.tenure.empty())
     return Fail(Error{Errc::kUsage, "a replacement keeps the client's tags, owner and end date",
                       hints::kChangeNodeSettings});
+  // Without a profile, a new record is all that shows when the client was last exported.
+  if (is_same && stores_wg_profiles()) return *client;
+  if (is_same && authority_.uses_shared_secret()) {
+    if (auto done = sign_for_client(now, client->id, client->record->body); !done)
+      return Fail(done.error());
+    return *client;
+  }
   if (auto checked = check_binding(options, client->id); !checked) return Fail(checked.error());
   const auto done = sign_change(now, records::Rebinding{client->id, options.key, options.gateway});
   if (!done) return Fail(done.error());

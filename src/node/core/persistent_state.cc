@@ -61,6 +61,7 @@ PersistentState PersistentState::from_records(StoredRecords rows) {
       .policy_loss = take(kPolicyLossRecord),
       .restored = take(kRestoredRecord),
       .client_endpoints = take(kClientEndpointsRecord),
+      .hub_moves = take(kHubMovesRecord),
       .election_status = static_cast<RecordStatus>(Reader(rows[kElectionStatusRecord]).u8())};
   for (const auto& [name, value] : rows) {
     if (name.starts_with(swim::metadata::kRowPrefix)) out.metadata.emplace(name, value);

@@ -41,6 +41,8 @@ inline constexpr const char* kNewFormatsRecord = "new-formats";
 
 // Where this node last reached its WireGuard clients.
 inline constexpr const char* kClientEndpointsRecord = "client-endpoints";
+// When the hubs last changed their addresses and keys.
+inline constexpr const char* kHubMovesRecord = "hub-moves";
 
 // Whether a stored row can be trusted to be the last one that this node wrote.
 enum class RecordStatus : std::uint8_t { kIntact, kCorrupt, kRestored };
@@ -78,6 +80,7 @@ struct PersistentState {
   ByteVector policy_loss{};    // PolicyLoss
   ByteVector restored{};
   ByteVector client_endpoints{};  // ClientEndpointCache
+  ByteVector hub_moves{};         // HubMoves
   RecordStatus election_status = RecordStatus::kIntact;
 };
 

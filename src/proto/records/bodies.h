@@ -354,6 +354,26 @@ struct WgChoices {
   friend bool operator==(const WgChoices&, const WgChoices&) = default;
 };
 
+// A field that a later level has added to the end of a body. Without a value it takes no bytes, so
+// the body is the one that earlier releases read.
+template <class T>
+struct Appended : std::optional<T> {
+  using std::optional<T>::optional;
+};
+
+// What an export took from the client's gateway, apart from routes.
+struct WgGatewaySettings {
+  static constexpr std::size_t kDnsEntriesMax = 4;
+  static constexpr std::size_t kDnsEntryBytesMax = 255;
+
+  crypto::SessionPublic key{};
+  // The gateway's own "HOST:PORT", even if the admin chose another. Empty if it was unknown.
+  std::string endpoint{};
+  std::uint16_t mtu = 0;
+  std::vector<std::string> dns{};  // its resolver and search domain; empty if it had none
+  static auto fields(auto& x) { return std::tie(x.key, x.endpoint, x.mtu, x.dns); }
+};
+
 // The configuration that a WireGuard client was last given. It grants nothing. It is a record
 // because the gateway, or the node that exported the client, may be gone when it is needed.
 struct WgProfile {
@@ -363,10 +383,11 @@ struct WgProfile {
   crypto::SessionPublic key{};  // with `gateway`, the binding that this describes
   Id gateway{};
   WgChoices choices{};
-  std::vector<Prefix> allowed_ips{};  // empty if there were more than kRangesMax
-  bool has_dns = false;               // the client sends its queries to the gateway
+  std::vector<Prefix> allowed_ips{};       // empty if there were more than kRangesMax
+  bool has_dns = false;                    // the client sends its queries to the gateway
+  Appended<WgGatewaySettings> settings{};  // from level 3
   static auto fields(auto& x) {
-    return std::tie(x.id, x.key, x.gateway, x.choices, x.allowed_ips, x.has_dns);
+    return std::tie(x.id, x.key, x.gateway, x.choices, x.allowed_ips, x.has_dns, x.settings);
   }
 };
 

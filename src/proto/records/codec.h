@@ -6,6 +6,7 @@
 //   string, vector, map   count, then the elements
 //   optional              0, or 1 and the value
 //   variant               index, then the alternative
+//   Appended              nothing, or the value
 //
 // decode() accepts only the bytes that encode() produces, so equal values have equal hashes.
 #pragma once
@@ -19,6 +20,9 @@
 #include "proto/wire/signing.h"
 
 namespace ginnel::records {
+
+template <class T>
+struct Appended;
 
 namespace detail {
 
@@ -58,6 +62,10 @@ class Encoder {
   template <class T>
   void put(const std::optional<T>& value) {
     put(value.has_value());
+    if (value) put(*value);
+  }
+  template <class T>
+  void put(const Appended<T>& value) {
     if (value) put(*value);
   }
   template <class... T>
@@ -132,6 +140,11 @@ class Decoder {
   void get(std::optional<T>& value) {
     value.reset();
     if (integer() != 0) get(value.emplace());
+  }
+  template <class T>
+  void get(Appended<T>& value) {
+    value.reset();
+    if (!reader.finished()) get(value.emplace());
   }
   template <class... T>
   void get(std::variant<T...>& value) {

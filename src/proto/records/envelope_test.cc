@@ -106,6 +106,25 @@ TEST_F(NewerRecords, TheirEffectDependsOnNeitherOrderNorRestartsNorCollection) {
   }
 }
 
+// The samples' profile, which has no settings, is pinned by the test vectors.
+TEST_F(NewerRecords, ProfileWithTheGatewaysSettingsNeedsLevel3) {
+  WgProfile profile{.id = samples_.node_id};
+  EXPECT_EQ(required_level(profile), 2u);
+  EXPECT_FALSE(sign(samples_.admin, profile)->as<WgProfile>().settings);
+  profile.settings = WgGatewaySettings{{}, "hub.example.net:7700", 1392, {"10.66.0.1"}};
+  EXPECT_EQ(required_level(profile), 3u);
+  const RecordPtr record = sign(samples_.admin, profile);
+  EXPECT_EQ(record->as<WgProfile>().settings->endpoint, "hub.example.net:7700");
+
+  Opaque truncated = parse_envelope(record->bytes())->as<Opaque>();
+  truncated.bytes.pop_back();
+  receive(peer_, sign(samples_.admin, truncated));
+  receive(peer_, sign(samples_.admin, with_one_more_field(*record)));
+  EXPECT_EQ(peer_.unreadable_records().size(), 2u);
+  profile.settings->endpoint = "hub\nPostUp = x:1";
+  EXPECT_FALSE(sign(samples_.admin, profile));
+}
+
 TEST_F(NewerRecords, LaterLevelIsUnreadable) {
   receive(peer_,
           sign(samples_.admin, Opaque{kind_of<NetworkLevel>(), {std::byte{kNewestLevel + 1}}}));

@@ -90,8 +90,16 @@ struct LimitCheck {
     return x.fallback_resolvers.size() <= WgChoices::kFallbackResolversMax &&
            (x.endpoint.empty() || wire::is_host_port(x.endpoint));
   }
+  bool operator()(const WgGatewaySettings& x) const {
+    const auto fits = [](const std::string& entry) {
+      return entry.size() <= WgGatewaySettings::kDnsEntryBytesMax;
+    };
+    return (x.endpoint.empty() || wire::is_host_port(x.endpoint)) &&
+           x.dns.size() <= WgGatewaySettings::kDnsEntriesMax && std::ranges::all_of(x.dns, fits);
+  }
   bool operator()(const WgProfile& x) const {
-    return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax;
+    return !x.id.is_hub() && (*this)(x.choices) && x.allowed_ips.size() <= WgProfile::kRangesMax &&
+           (!x.settings || (*this)(*x.settings));
   }
   bool operator()(const Reservation& x) const {
     return x.addresses.size() <= Reservation::kAddressesMax &&
@@ -203,10 +211,12 @@ RecordPtr parse_unverified(ConstBytes bytes) {
 Level required_level(const Body& body) {
   constexpr Level kOwnerSelectorsLevel = 2;
   constexpr Level kWgProfileLevel = 2;
+  constexpr Level kWgGatewaySettingsLevel = 3;
   constexpr Level kDnsWildcardsLevel = 2;
   constexpr Level kServicesLevel = 3;
   constexpr Level kReservationLevel = 3;
-  if (std::holds_alternative<WgProfile>(body)) return kWgProfileLevel;
+  if (const auto* profile = std::get_if<WgProfile>(&body))
+    return profile->settings ? kWgGatewaySettingsLevel : kWgProfileLevel;
   if (std::holds_alternative<Reservation>(body)) return kReservationLevel;
   const auto* pending = std::get_if<PendingPolicy>(&body);
   const Policy* policy = pending ? &pending->policy : std::get_if<Policy>(&body);

@@ -50,10 +50,8 @@ std::vector<Prefix> ClientRoutes::scope() const {
   return out;
 }
 
-// A rule for 192.168.0.0/16 gives a node only the subnets that are advertised, and leaves its home
-// LAN alone. So it must be for a client. Until there is a router, the rule's range is the best
-// guess.
-std::vector<Prefix> ClientRoutes::allowed_ips() const {
+// Until a rule has a router, its whole range is the best guess.
+std::vector<Prefix> ClientRoutes::needed_ranges() const {
   if (has_exit_rule()) return {kAllIpv4, kAllIpv6};
   std::set<Prefix> out(settings_.via_gateway.begin(), settings_.via_gateway.end());
   for (const auto& [range, routers] : table_.ranges()) {

@@ -30,8 +30,8 @@ class ClientRoutes {
   const RouteTable::Route* find(const RouteTable& gateway, const Address& remote) const;
   // Contains every address for which find() can differ from the gateway's table.
   std::vector<Prefix> scope() const;
-  // What the client must send into its tunnel.
-  std::vector<Prefix> allowed_ips() const;
+  // The least that the client must send into its tunnel to reach the present routers.
+  std::vector<Prefix> needed_ranges() const;
 
  private:
   Settings settings_;

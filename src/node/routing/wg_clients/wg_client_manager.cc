@@ -4,6 +4,7 @@
 
 #include "base/peer_spec.h"
 #include "base/problem_ids.h"
+#include "node/core/persistent_state.h"
 
 namespace ginnel::node {
 namespace {
@@ -46,6 +47,18 @@ void WgClientManager::start(Instant now, std::vector<WgClientConfig> configured)
 }
 
 // --- The network's clients
+
+void WgClientManager::load_hub_moves(ConstBytes stored,
+                                     const std::vector<records::RecordPtr>& records) {
+  hub_moves_.load(stored);
+  hub_moves_.observe(records);
+}
+
+void WgClientManager::review_hubs() {
+  hub_moves_.observe(trust_.authority().set().select(records::kind_of<records::HubInfo>()));
+  if (recorded_.empty()) return;
+  if (auto row = hub_moves_.take_unsaved()) out_.store(kHubMovesRecord, *std::move(row));
+}
 
 void WgClientManager::refresh(Instant now) {
   recorded_ = records::wg_clients(trust_.authority());

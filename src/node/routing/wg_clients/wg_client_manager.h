@@ -3,6 +3,7 @@
 #pragma once
 #include "node/core/component.h"
 #include "node/core/identity/handshake_history.h"
+#include "node/routing/wg_clients/hub_moves.h"
 
 namespace ginnel::node {
 
@@ -16,6 +17,12 @@ class WgClientManager : Component {
         handshakes_(handshakes) {}
   // `configured` are the [[wireguard.peer]] entries of ginnel.toml, which reach only this node.
   void start(Instant now, std::vector<WgClientConfig> configured);
+
+  // Call before a hub can replace its stored record.
+  void load_hub_moves(ConstBytes stored, const std::vector<records::RecordPtr>& records);
+  // Call after refresh(), and when a hub's record has changed.
+  void review_hubs();
+  const HubMoves& hub_moves() const { return hub_moves_; }
 
   // Call when the record set has changed.
   void refresh(Instant now);
@@ -62,6 +69,7 @@ class WgClientManager : Component {
   const HandshakeHistory& handshakes_;
   std::vector<WgClientList::Client> recorded_;  // not revoked, oldest first
   WgClientList clients_;
+  HubMoves hub_moves_;
   std::optional<Wall> next_end_;
 };
 

@@ -11,6 +11,7 @@
 #include "node/client_dns.h"
 #include "node/routing/acl/acl_enforcer.h"
 #include "node/testing/network.h"
+#include "node/wg_exports.h"
 
 namespace ginnel::node {
 namespace {
@@ -354,15 +355,18 @@ TEST_F(PolicyRoutes, OneRouteConnectsTwoOffices) {
 
 TEST_F(PolicyRoutes, ListsTheClientsWhoseExportDoesNotMatch) {
   using ::testing::ElementsAre;
-  using ::testing::FieldsAre;
   using ::testing::IsEmpty;
+  const auto phone_must = [](std::vector<Prefix> add, std::vector<Prefix> remove) {
+    using ::testing::Field;
+    return ElementsAre(AllOf(Field(&StaleExport::name, "phone"), Field(&StaleExport::missing, add),
+                             Field(&StaleExport::obsolete, remove)));
+  };
   advertised_ = {{"paris", {kParis}}};
-  const acl::NetworkPolicy none, policy{.routes = {{selectors_of({"role=staff"}),
-                                                    {subnet("192.168.0.0/16")},
-                                                    selectors_of({"paris"})}}};
+  const Prefix offices = subnet("192.168.0.0/16");
+  const acl::NetworkPolicy none,
+      policy{.routes = {{selectors_of({"role=staff"}), {offices}, selectors_of({"paris"})}}};
   apply(policy);
-  const auto lacks_paris = ElementsAre(FieldsAre("phone", ElementsAre(kParis), IsEmpty()));
-  EXPECT_THAT(stale_exports(at("hub"), none, policy), lacks_paris);
+  EXPECT_THAT(stale_exports(at("hub"), none, policy), phone_must({offices}, {}));
   EXPECT_THAT(stale_exports(at("hub"), policy, policy), IsEmpty()) << "its export is unknown";
 
   EXPECT_TRUE(verdict("phone", "192.168.7.9").may_need_export);
@@ -370,18 +374,78 @@ TEST_F(PolicyRoutes, ListsTheClientsWhoseExportDoesNotMatch) {
   ASSERT_TRUE(at("hub").admin().raise_level(wire_.now()));
   const auto record_export = [&](std::vector<Prefix> ranges) {
     const WgClientList::Client& phone = *at("hub").clients().find("phone");
+    std::ranges::copy(at("hub").local_endpoints().overlay(), std::back_inserter(ranges));
     ASSERT_TRUE(at("hub").admin().set_wg_profile(
         wire_.now(), {phone.id, phone.key, phone.gateway, {}, std::move(ranges)}));
     pass(1s);
   };
-  record_export({kOverlay});
-  EXPECT_THAT(stale_exports(at("hub"), policy, policy), lacks_paris);
+  record_export({});
+  EXPECT_THAT(stale_exports(at("hub"), policy, policy), phone_must({offices}, {}));
   EXPECT_TRUE(verdict("phone", "192.168.7.9").needs_export);
-  record_export({kOverlay, kParis});
-  EXPECT_THAT(stale_exports(at("hub"), none, policy), IsEmpty());
+
+  record_export({kParis});  // as 0.4 did
+  EXPECT_THAT(stale_exports(at("hub"), policy, policy), IsEmpty());
   EXPECT_TRUE(verdict("phone", "192.168.7.9").is_reachable());
-  EXPECT_THAT(stale_exports(at("hub"), policy, none),
-              ElementsAre(FieldsAre("phone", IsEmpty(), ElementsAre(kParis))));
+  EXPECT_THAT(stale_exports(at("hub"), policy, none), phone_must({}, {kParis}));
+  advertised_["paris"].push_back(kRome);
+  apply(policy);
+  EXPECT_THAT(stale_exports(at("hub"), policy, policy), phone_must({offices}, {kParis}));
+}
+
+// A client that makes the listed changes has the ranges of a new export. That is never stale, and
+// has no subnet that a wider range could replace.
+TEST_F(PolicyRoutes, ListedChangesLeadToTheRangesOfAFreshExport) {
+  ASSERT_TRUE(at("hub").admin().raise_level(wire_.now()));
+  Rng random = Rng::from_seed(99);
+  const auto some_ranges = [&](double chance) {
+    std::vector<Prefix> out;
+    for (const char* text : {"192.168.7.0/24", "192.168.8.0/24", "192.168.0.0/16", "192.168.8.0/21",
+                             "10.0.0.0/8", "10.1.0.0/16", "fd07::/64"}) {
+      if (random.chance(chance)) out.push_back(subnet(text));
+    }
+    return out;
+  };
+  const std::vector<Prefix> overlay = at("hub").local_endpoints().overlay();
+  std::set<Prefix> file(overlay.begin(), overlay.end());
+  const auto record_file = [&] {
+    const WgClientList::Client& phone = *at("hub").clients().find("phone");
+    ASSERT_TRUE(at("hub").admin().set_wg_profile(
+        wire_.now(), {phone.id,
+                      phone.key,
+                      phone.gateway,
+                      {},
+                      {file.begin(), file.end()},
+                      false,
+                      records::WgGatewaySettings{.key = at("hub").self().session_key}}));
+  };
+  record_file();
+  for (int step = 0; step < 300; ++step) {
+    std::vector<Prefix> assigned = some_ranges(0.3);
+    if (random.chance(0.1)) assigned.push_back(kAllIpv4);
+    const acl::NetworkPolicy policy{
+        .routes = {{selectors_of({"phone"}), assigned, selectors_of({"paris"})}}};
+    OwnExport own{.ranges = some_ranges(0.2), .dns = {}};
+    own.ranges.insert(own.ranges.end(), overlay.begin(), overlay.end());
+    const auto changes = [&] {
+      std::vector<StaleExport> all = stale_exports(at("hub"), policy, policy, &own);
+      std::erase_if(all, [](const StaleExport& stale) { return stale.name != "phone"; });
+      return all;
+    };
+    for (const StaleExport& stale : changes()) {
+      for (const Prefix& range : stale.obsolete) ASSERT_EQ(file.erase(range), 1u) << step;
+      file.insert(stale.missing.begin(), stale.missing.end());
+    }
+    const std::vector<Prefix> fresh =
+        allowed_ips(at("hub"), own.ranges, assigned_ranges(at("hub"), policy, principal("phone")));
+    ASSERT_EQ(file, std::set(fresh.begin(), fresh.end())) << step;
+    for (const auto* ranges : {&assigned, &own.ranges}) {
+      for (const Prefix& range : *ranges) ASSERT_TRUE(any_covers(fresh, range)) << step;
+    }
+    const auto has_paris = [](const Prefix& range) { return covers(range, kParis); };
+    ASSERT_LE(std::ranges::count_if(fresh, has_paris), 1) << step;
+    record_file();
+    ASSERT_TRUE(changes().empty()) << step;
+  }
 }
 
 class RandomPolicies : public PolicyRoutes {
