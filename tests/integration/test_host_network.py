@@ -491,7 +491,7 @@ def test_kill_switch_that_cannot_be_turned_on_is_an_error(lab):
         configure(laptop, "routes.kill_switch", "true")
     errors = wait_for("an error", lambda: [entry for entry in laptop.status()["health"] if entry["severity"] == "error"])
     assert "kill switch" in errors[0]["text"] and "nft failed" in errors[0]["text"]
-    in_mounts_of(laptop.process, "umount /usr/sbin/nft")
+    in_mounts_of(laptop.process, "umount --lazy /usr/sbin/nft")  # it is busy during each of the daemon's retries
     wait_for("it recovers", lambda: "kill switch" not in str(laptop.status()["health"]))
     assert laptop.status()["exit"]["kill_switch"]
     laptop.cli("config", "reload")
