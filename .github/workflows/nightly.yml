@@ -15,7 +15,7 @@ jobs:
       fail-fast: false
       matrix:
         job: [clang-tidy, links, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
-              armhf, packages, vm, wheel, container, kernel-wireguard, etcd, soaks, tsan, headers, windows,
+              armhf, packages, vm, wheel, container, firewalls, kernel-wireguard, etcd, soaks, tsan, headers, windows,
               sweeps, sanitizers, fuzz, chaos, upgrade, connections, login, integration, hostile]
     container:
       image: debian:12

@@ -242,7 +242,10 @@ constexpr CodeEntry kCodes[] = {
     {HealthCode::kForwarding, "E_FORWARDING", Severity::kWarning,
      "The kernel does not handle packets as the routes require: a firewall drops forwarded "
      "packets, another program's routing rule takes precedence, or nftables is unavailable. "
-     "`ginnel status` shows the cause and how to fix it."},
+     "`ginnel status` shows the cause and how to fix it. `ginnel doctor` also names the host's "
+     "firewalls. Ginnel opens ufw's and Docker's itself; see `ginnel help tun.open_firewall`. Any "
+     "other must allow forwarding, ports.serve, and port 7653 for clients' DNS, on Ginnel's "
+     "device."},
     {HealthCode::kNoRouter, "E_NO_ROUTER", Severity::kError,
      "A subnet route or exit node has no working router: all are offline or blocked, or none "
      "advertises what the policy assigns. A hub checks every assigned route, and warns when a peer "

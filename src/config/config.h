@@ -84,6 +84,7 @@ struct Config {
     std::optional<std::uint16_t> mtu;  // bytes
     std::optional<std::size_t> queues;
     bool require_firewall = true;
+    std::optional<bool> open_firewall;  // unset for "auto", which depends on the node's state
     std::vector<std::string> trusted_interfaces;  // a trailing * matches any suffix
   } tun;
   struct Dns {

@@ -18,6 +18,8 @@ constexpr ReloadableKey kReloadableKeys[] = {
     {"network.ignore_unreadable",
      [](Config& c, const Config& f) { c.network.ignore_unreadable = f.network.ignore_unreadable; }},
     {"dns.names", [](Config& c, const Config& f) { c.dns.names = f.dns.names; }},
+    {"tun.open_firewall",
+     [](Config& c, const Config& f) { c.tun.open_firewall = f.tun.open_firewall; }},
     {"tun.trusted_interfaces",
      [](Config& c, const Config& f) { c.tun.trusted_interfaces = f.tun.trusted_interfaces; }},
     {"proxy.listen", [](Config& c, const Config& f) { c.proxy.listen = f.proxy.listen; }},

@@ -272,7 +272,10 @@ Result<void, Error> Daemon::open_tcp_switch() {
       tcp_switch::TcpSwitch::start({tun, loop(), look_up, open_stream, takes_syn, log_failure});
   if (!started) return Fail(started.error());
   tcp_switch_ = *std::move(started);
-  published_ports_ = std::make_unique<PublishedPorts>(engine_, *tcp_switch_, tun);
+  const auto on_served = [this](std::set<Endpoint> ports) {
+    if (routes_) routes_->set_served_ports(std::move(ports));
+  };
+  published_ports_ = std::make_unique<PublishedPorts>(engine_, *tcp_switch_, tun, on_served);
   port_streams_ =
       std::make_unique<PortStreams>(engine_, *tcp_switch_, *published_ports_, is_userspace());
   return {};

@@ -12,6 +12,7 @@
 #include "io/host.h"
 #include "runtime/engine/hub_sources.h"
 #include "runtime/engine/startup_state.h"
+#include "setup/firewall_default.h"
 #include "setup/join_attempt.h"
 #include "setup/keys.h"
 #include "setup/redeem.h"
@@ -184,7 +185,10 @@ Result<NodeSummary, Error> enroll(const NodeDirectory& existing, const wire::Tok
   if (!text) return Fail(with_retry_hint(text.error()));
   if (existing.identity) {
     const auto store = store::StateStore::open(options.paths.state);
-    const auto erased = store ? store::erase_replaced_identity(*store) : Fail(store.error());
+    // The host keeps its routes, ports and firewall, so a new identity must not open more of them.
+    const bool opens_firewall = store && opens_firewall_by_default(*store);
+    auto erased = store ? store::erase_replaced_identity(*store) : Fail(store.error());
+    if (erased) erased = store_firewall_default(*store, opens_firewall);
     if (!erased) return Fail(with_retry_hint(erased.error()));
   }
   auto written = write_node_directory(options.paths, *identity, *text);

@@ -13,6 +13,7 @@
 #include "node/core/persistent_state.h"
 #include "proto/kv/store.h"
 #include "runtime/kv/sqlite_storage.h"
+#include "setup/firewall_default.h"
 #include "setup/host_name.h"
 #include "setup/keys.h"
 #include "store/signing_key_file.h"
@@ -131,6 +132,7 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
   if (!has_identity(paths)) {
     const ByteVector no_loss = node::write_policy_loss(node::PolicyLoss::kNone);
     if (auto put = store->put(node::kPolicyLossRecord, no_loss); !put) return Fail(put.error());
+    if (auto put = store_firewall_default(*store, true); !put) return Fail(put.error());
   }
   if (founder && founder->admin_key) {
     if (auto put = store->put(node::kNewFormatsRecord, ByteVector{std::byte{1}}); !put)

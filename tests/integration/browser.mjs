@@ -220,6 +220,8 @@ await check("a hub shows other nodes' problems, but no policy or audit log to a 
   ginnel("hub-a", "config", "set", "http.listen", address);
   ginnel("hub-a", "config", "set", "http.public", "true");
   ginnel("hub-a", "config", "reload");
+  ginnel("db", "config", "set", "tun.open_firewall", "no");
+  ginnel("db", "config", "reload");
   const setPolicy = (policy) => execSync(`nsenter -n -t ${lab.nodes.db.pid} iptables -P FORWARD ${policy}`);
   const hubPage = await browser.newPage({ viewport: page.viewportSize() });
   await hubPage.goto(`http://${address}`);

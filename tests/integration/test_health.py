@@ -50,6 +50,7 @@ def connect_office(world, routers, stack):
         router.ns.ip([f"link add office up type veth peer name port{i} netns {switch.name}",
                       f"address add 10.1.0.{i + 1}/24 dev office"])
         switch.ip([f"link set port{i} master lan up"])
+        configure(router, "tun.open_firewall", "no")
         router.cli("route", "add", SUBNET)
     return switch
 
@@ -88,6 +89,7 @@ def test_denied_connections_do_not_block_a_selective_router(lab):
         return "E_FORWARDING" in str(lab.hub.status()["health"])
 
     allowed, denied = "10.1.0.2", "10.1.0.3"
+    configure(lab.hub, "tun.open_firewall", "no")
     lab.route(SUBNET)
     for rule in ("-A FORWARD -m conntrack --ctstate ESTABLISHED -j ACCEPT", f"-A FORWARD -d {allowed} -j ACCEPT",
                  "-P FORWARD DROP"):

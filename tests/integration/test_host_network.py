@@ -148,11 +148,13 @@ def assert_fix_works(lab, text, program):
 
 @pytest.mark.requires("ufw", "iptables-legacy")
 @pytest.mark.parametrize("program, family, script", [
-    ("ufw", 0, "ufw allow 7700; ufw allow in on ginnel0; ufw --force enable"),
+    ("ufw", 0, "mount --bind /usr/sbin/xtables-legacy-multi /usr/sbin/xtables-nft-multi; "
+               "ufw allow 7700; ufw allow in on ginnel0; ufw --force enable"),
     ("iptables-legacy", 0, "iptables-legacy -P FORWARD DROP"),
-    ("ip6tables-nft", 1, "ip6tables-nft -A FORWARD -j REJECT"),
+    ("ip6tables-legacy", 1, "ip6tables-legacy -A FORWARD -j REJECT"),
 ], ids=["ufw", "legacy", "reject"])
-def test_blocking_firewall_is_reported_with_a_fix(lab, program, family, script):
+def test_legacy_firewall_is_reported_with_a_fix(lab, program, family, script):
+    """The daemon lacks the privileges to change iptables-legacy."""
     shutil.copytree("/etc/ufw", lab.dir / "ufw")
     (lab.dir / "ufw/ufw.conf").write_text("ENABLED=no\nLOGLEVEL=off\n")
     in_mounts_of(lab.hub.process, f"mount --bind {lab.dir}/ufw /etc/ufw")

@@ -79,11 +79,11 @@ class Scenario:
         shop, first = self.shop, self.routers[0]
         for router in self.routers:
             router.cli("route", "add", OFFICE)
-        shop.ns.run("nft", "add table ip filter; add chain ip filter FORWARD "
+        shop.ns.run("nft", "add table ip own; add chain ip own rules "
                     "{ type filter hook forward priority 0; policy drop; }")
         assert "firewall drops packets forwarded" in shop.cli("route", "add", SHOP, "--no-masquerade"), \
-            "a Docker-style firewall causes a warning"
-        shop.ns.run("nft", "delete table ip filter")
+            "a firewall that Ginnel does not open causes a warning"
+        shop.ns.run("nft", "delete table ip own")
         eventually(lambda: list(route_states(shop, OFFICE).values()) == ["offered"] * 2, "the advertisements arrive")
         assert "ginnel" not in shop.ns.run("ip", "route", "get", PRINTER), "a route is not used until accepted"
         assert "multiple nodes advertise" in error_of(shop, "route", "accept", OFFICE), \

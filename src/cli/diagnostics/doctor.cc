@@ -8,6 +8,7 @@
 #include "cli/diagnostics/tcp_survey.h"
 #include "config/ports.h"
 #include "config/values.h"
+#include "daemon/host_network/firewall_fix.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/routing/kill_switch.h"
 #include "io/as_invoker.h"
@@ -87,6 +88,15 @@ bool responds_at_public_address(const NodeFacts& node, const Daemon& daemon) {
       .any_response();
 }
 
+// A firewall is no fault by itself, so this leaves the severity as it is.
+void name_firewalls(const NodeFacts& node, std::vector<Check>& checks) {
+  const std::string firewalls = daemon::describe_firewalls(
+      node.device, node.config.tun.open_firewall.value_or(node.opens_firewall_by_default));
+  if (firewalls.empty()) return;
+  std::ranges::find(checks, ProblemCode(HealthCode::kForwarding), &Check::code)->text +=
+      "; active firewall, whose rules were not evaluated: " + firewalls;
+}
+
 }  // namespace
 
 Diagnosis diagnose(const DoctorOptions& options) {
@@ -145,6 +155,7 @@ Diagnosis diagnose(const DoctorOptions& options) {
                 check_clock(survey),
                 check_path_mtu(survey)};
   add_daemon_problems(daemon, out.checks);
+  if (node.config.tun.enable != config::TunEnable::kNo) name_firewalls(node, out.checks);
   return out;
 }
 

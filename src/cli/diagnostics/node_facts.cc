@@ -10,6 +10,7 @@
 #include "io/resolve.h"
 #include "io/system_error.h"
 #include "runtime/engine/hub_sources.h"
+#include "setup/firewall_default.h"
 
 namespace ginnel::diagnostics {
 namespace {
@@ -127,6 +128,8 @@ void read_identity(NodeFacts& facts, const store::StatePaths& paths) {
   facts.cidr = (*own)->enrollment.cidr;
   facts.addresses = (*own)->addresses();
   read_port(facts, *store);
+  if (const auto name = store->get("device"); name && *name) facts.device = as_string_view(**name);
+  facts.opens_firewall_by_default = setup::opens_firewall_by_default(*store);
   facts.keys = setup::held_keys(paths);
   const records::Authority authority = setup::read_authority(*store, **own);
   add_configured_hubs(facts, **own, authority);

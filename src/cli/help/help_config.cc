@@ -82,6 +82,10 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"tun.require_firewall",
                    "Use a TUN device only if the nftables rules are loaded. Without them, hosts on "
                    "the LAN can reach the overlay address and bypass access rules."},
+    KeyDescription{"tun.open_firewall",
+                   "Whether to keep iptables rules that let clients' DNS queries, advertised "
+                   "routes and ports.serve through a firewall such as ufw or Docker's: yes, no, or "
+                   "auto (unless the node is ephemeral, or was created before release 0.5)."},
     KeyDescription{"tun.trusted_interfaces",
                    "Interfaces, such as br0 or vmbr*, whose hosts count as local processes: they "
                    "reach this node's overlay address regardless of access rules, and use it as a "

@@ -701,6 +701,45 @@ std::string Firewall::bridge_table() const {
   return table.finish();
 }
 
+std::vector<Opening> Firewall::openings(const std::string& device) const {
+  std::vector<Opening> out;
+  // A server of the host may have the same port on another address.
+  const auto input = [&](const char* protocol, const Endpoint& to) {
+    out.push_back({to.address.is_v4(), false,
+                   fmt::format("-i {} -d {} -p {} --dport {}", device, to.address.text(), protocol,
+                               to.port)});
+  };
+  if (!wg_clients.empty() || std::ranges::any_of(advertised, is_exit, &AdvertisedRoute::range)) {
+    for (const Address& address : dns_addresses) {
+      for (const char* protocol : {"udp", "tcp"}) input(protocol, {address, kOverlayDnsPort});
+    }
+  }
+  for (const Endpoint& endpoint : served_ports) input("tcp", endpoint);
+
+  std::set<bool> routed_families;
+  for (const AdvertisedRoute& route : advertised) {
+    const Prefix& range = route.range;
+    const auto forward = [&](const std::string& match) {
+      out.push_back({range.address.is_v4(), true, match});
+    };
+    if (routed_families.insert(range.address.is_v4()).second)
+      forward("-o " + device + " -m conntrack --ctstate RELATED,ESTABLISHED");
+    // A port that the host publishes with NAT, such as a container's, is one of its own servers.
+    forward(fmt::format("-i {} -d {} -m conntrack ! --ctstate DNAT", device, range.text()));
+    if (is_exit(range)) continue;
+    forward(fmt::format("-o {} -s {}", device, range.text()));
+    // A range in which the host has no address may stand for another one, as with NETMAP.
+    const auto is_inside = [&](const Address& address) {
+      return covers(range, Prefix::host(address));
+    };
+    if (std::ranges::none_of(host.addresses, is_inside) &&
+        std::ranges::none_of(own, is_inside, &Prefix::address))
+      forward(
+          fmt::format("-i {} -m conntrack --ctstate DNAT --ctorigdst {}", device, range.text()));
+  }
+  return out;
+}
+
 std::string Firewall::kill_switch_table() const {
   TableWriter table(*this);
   table.egress(TableWriter::Lifetime::kPersistent);

@@ -38,6 +38,14 @@ struct RecoveryTraffic {
   Ranges stranded;              // the accepted subnets whose servers may be contacted directly
 };
 
+// Traffic that the host's own firewall must accept.
+struct Opening {
+  bool is_v4 = true;
+  bool is_forward = false;  // as opposed to input
+  std::string match;        // in the syntax of iptables
+  friend bool operator==(const Opening&, const Opening&) = default;
+};
+
 struct Firewall {
   TunnelScope scope;
   HostLayout host;
@@ -54,6 +62,8 @@ struct Firewall {
   // packet it sees first, so only the port shows that it is incoming.
   std::set<std::uint16_t> tcp_servers;  // those that listened when the kill switch was turned on
   std::vector<std::pair<std::uint16_t, std::uint16_t>> udp_servers;  // routes.udp_servers
+  std::set<Address> dns_addresses;  // where the overlay's DNS server listens
+  std::set<Endpoint> served_ports;  // the sockets that ports.serve has bound
 
   // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
@@ -71,6 +81,9 @@ struct Firewall {
   std::string bridge_table() const;
   // Protects the addresses that remain on the device after the daemon has exited.
   std::string guard_table() const;
+  // What the node serves on `device`. Relies on main_table(), which limits what an exit node
+  // forwards, and rejects spoofed sources.
+  std::vector<Opening> openings(const std::string& device) const;
 };
 
 }  // namespace ginnel::daemon

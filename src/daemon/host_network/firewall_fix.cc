@@ -1,12 +1,18 @@
 #include "daemon/host_network/firewall_fix.h"
 
 #include <fstream>
+#include <set>
 
 #include "base/internet.h"
+#include "base/join_text.h"
+#include "daemon/host_network/iptables.h"
 #include "io/as_invoker.h"
 
 namespace ginnel::daemon {
 namespace {
+
+constexpr const char* kOptInCommand =
+    "ginnel config set tun.open_firewall yes && ginnel config reload";
 
 // One rule, in the syntax of each program.
 struct Exemption {
@@ -45,37 +51,90 @@ std::vector<NftChain> foreign_filters(NftHook hook, bool is_v4) {
   return out;
 }
 
+std::string firewalld_command(const std::string& device) {
+  return "firewall-cmd --permanent --zone=trusted --add-interface=" + device +
+         " && firewall-cmd --reload";
+}
+
+bool is_ufw_enabled() { return file_has_line("/etc/ufw/ufw.conf", "ENABLED=yes"); }
+
+// Otherwise it uses iptables-legacy.
+bool ufw_uses_nftables() { return has_rule_with({"ip", "filter", "INPUT"}, "ufw-"); }
+
+// Only root can read the list of legacy tables.
+bool has_legacy_filter(bool is_v4) {
+  return file_has_line(is_v4 ? "/proc/net/ip_tables_names" : "/proc/net/ip6_tables_names",
+                       "filter");
+}
+
 }  // namespace
 
 // The counters do not reveal which chain drops a packet, so this covers every candidate.
-std::string firewall_fix(NftHook hook, const std::string& device, bool is_v4) {
-  const std::vector<NftChain> filters = foreign_filters(hook, is_v4);
-  if (std::ranges::count(filters, "firewalld", &NftChain::table) > 0) {
-    return "firewall-cmd --permanent --zone=trusted --add-interface=" + device +
-           " && firewall-cmd --reload";
+std::string firewall_fix(NftHook hook, const std::string& device, bool is_v4,
+                         OpenFirewall setting) {
+  std::vector<NftChain> filters = foreign_filters(hook, is_v4);
+  const bool has_effect = setting != OpenFirewall::kNoEffect;
+  const bool needs_ufw = is_ufw_enabled() && !(has_effect && ufw_uses_nftables());
+  std::vector<std::string> commands;
+  if (has_effect || needs_ufw) {
+    const bool had_iptables = std::erase_if(filters, is_iptables_chain) > 0;
+    if (had_iptables && setting == OpenFirewall::kOff) commands.emplace_back(kOptInCommand);
   }
-  const bool has_ufw = file_has_line("/etc/ufw/ufw.conf", "ENABLED=yes");
-  // Only root can read the list of legacy tables.
-  const bool has_legacy =
-      filters.empty() ||
-      file_has_line(is_v4 ? "/proc/net/ip_tables_names" : "/proc/net/ip6_tables_names", "filter");
-  const std::string iptables = is_v4 ? "iptables" : "ip6tables";
-  std::string out;
-  const auto add = [&](const std::string& command) {
-    out += (out.empty() ? "" : " && ") + command;
-  };
+  if (std::ranges::count(filters, "firewalld", &NftChain::table) > 0) {
+    commands.push_back(firewalld_command(device));
+    return join_text(commands, " && ");
+  }
+  const bool needs_legacy =
+      !needs_ufw && ((filters.empty() && commands.empty()) || has_legacy_filter(is_v4));
+  const std::string legacy = is_v4 ? "iptables-legacy" : "ip6tables-legacy";
   for (const Exemption& rule : exemptions(hook, device)) {
-    if (has_ufw) add("ufw " + rule.ufw);
-    if (has_legacy && !has_ufw) add(iptables + "-legacy -I " + rule.iptables + " -j ACCEPT");
-    for (const auto& [family, table, name] : filters) {
-      if (family == "inet" || table != "filter" || !rule.iptables.starts_with(name)) {
-        add("nft insert rule " + family + " " + table + " " + name + " " + rule.nft + " accept");
-      } else if (!has_ufw) {
-        add(iptables + "-nft -I " + rule.iptables + " -j ACCEPT");
+    if (needs_ufw) commands.push_back("ufw " + rule.ufw);
+    if (needs_legacy) commands.push_back(legacy + " -I " + rule.iptables + " -j ACCEPT");
+    for (const NftChain& chain : filters) {
+      commands.push_back("nft insert rule " + chain.family + " " + chain.table + " " + chain.name +
+                         " " + rule.nft + " accept");
+    }
+  }
+  const bool is_permanent = !needs_legacy && filters.empty();
+  return join_text(commands, " && ") + (is_permanent ? "" : " # add this to your saved rules too");
+}
+
+std::string describe_firewalls(const std::string& device, bool opens_firewall) {
+  std::set<std::string> covered, others;
+  std::vector<std::string> advice;
+  bool has_iptables = false, has_firewalld = false;
+  for (const NftHook hook : {NftHook::kInput, NftHook::kForward}) {
+    for (const bool is_v4 : {true, false}) {
+      for (const NftChain& chain : foreign_filters(hook, is_v4)) {
+        if (!chain.drops_by_default && !has_rule_with(chain, "")) continue;
+        if (is_iptables_chain(chain)) {
+          has_iptables = true;
+          if (has_rule_with(chain, "DOCKER")) covered.insert("Docker");
+        } else if (chain.table == "firewalld") {
+          has_firewalld = true;
+        } else {
+          others.insert("nftables table " + chain.table);
+        }
       }
     }
   }
-  return out;
+  const bool has_legacy = has_legacy_filter(true) || has_legacy_filter(false);
+  if (has_legacy) others.insert("iptables-legacy");
+  if (is_ufw_enabled()) (has_legacy && !ufw_uses_nftables() ? others : covered).insert("ufw");
+  if (has_iptables && covered.empty()) covered.insert("iptables");
+
+  if (!covered.empty()) {
+    advice.push_back(join_text(covered, " and ") +
+                     (opens_firewall
+                          ? " (tun.open_firewall is on)"
+                          : " (to allow what Ginnel serves: " + std::string(kOptInCommand) + ")"));
+  }
+  if (has_firewalld)
+    advice.push_back("firewalld (to allow all of " + device + ": " + firewalld_command(device) +
+                     ")");
+  if (!others.empty())
+    advice.push_back(join_text(others, " and ") + " (allow what Ginnel serves yourself)");
+  return join_text(advice, ", ");
 }
 
 }  // namespace ginnel::daemon

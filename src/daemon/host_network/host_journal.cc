@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "daemon/host_network/host_routes.h"
+#include "daemon/host_network/iptables.h"
 #include "io/file.h"
 #include "io/linux/process_identity.h"
 
@@ -70,7 +71,7 @@ void write_journal(const std::filesystem::path& state_directory, const std::stri
   (void)io::write_file(state_directory / kJournalName, bytes_of(text.str()), {.mode = 0600});
 }
 
-// A guard table needs its device, and the others also need a daemon on it.
+// A guard table needs its device, and the other tables and rules also need a daemon on it.
 void remove_orphaned_tables() {
   const std::vector<std::string> tables = nft_table_names();
   const auto netlink = io::Netlink::open();
@@ -86,6 +87,10 @@ void remove_orphaned_tables() {
     (void)main_table_of(device).load("");
     (void)bridge_table_of(device).load("");
   }
+  remove_iptables_rules([&](const std::string& device) {
+    const auto link = std::ranges::find(*links, device, &io::Interface::name);
+    return link == links->end() || !link->lower_up;
+  });
 }
 
 }  // namespace

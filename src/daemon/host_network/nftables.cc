@@ -24,34 +24,13 @@
 namespace ginnel::daemon {
 namespace {
 
-constexpr const char* kNftPaths[] = {"/usr/sbin/nft", "/sbin/nft"};
+constexpr const char* kProgramDirectories[] = {"/usr/sbin/", "/sbin/"};
+constexpr std::pair<std::uint8_t, std::string_view> kIpFamilies[] = {
+    {NFPROTO_INET, "inet"}, {NFPROTO_IPV4, "ip"}, {NFPROTO_IPV6, "ip6"}};
 
 std::atomic<Nanoseconds> nft_deadline = Nanoseconds::max();  // since Instant{}
 
 bool is_nft_overdue() { return io::now() - Instant{} >= nft_deadline.load(); }
-
-Result<void, Error> run_nft(const std::string& script) {
-  const Error timeout{Errc::kTimeout, "nft does not respond", "nft list ruleset"};
-  if (is_nft_overdue()) return Fail(timeout);
-  // The owner of the node's directory could trace a child that runs as that user.
-  const io::AsInvoker invoker;
-  for (const char* program : kNftPaths) {
-    auto child =
-        io::ChildProcess::spawn({program, "--file=-"}, {.mode = io::ChildProcess::Mode::kCapture,
-                                                        .environment = {},
-                                                        .inherit_environment = false,
-                                                        .capability = CAP_NET_ADMIN});
-    if (!child) continue;
-    const auto output = child->communicate(script, SIZE_MAX, is_nft_overdue);
-    if (!output) child->signal(SIGKILL);
-    const io::ExitStatus status = child->wait();
-    if (!output) return Fail(timeout);
-    if (status.code == 0) return {};
-    return Fail(Error{Errc::kPermission, "nft failed: " + output->substr(0, output->find('\n')),
-                      "this requires CAP_NET_ADMIN and a kernel with nftables and NAT support"});
-  }
-  return Fail(Error{Errc::kPermission, "cannot run nft", "apt install nftables"});
-}
 
 ConstBytes find_attribute(ConstBytes attributes, unsigned wanted) {
   ConstBytes out;
@@ -67,14 +46,18 @@ std::string string_attribute(ConstBytes attributes, unsigned type) {
 }
 
 // Calls visit(family, attributes) for each object in `table`, or in all tables if it is empty.
+// A dump of rules ends after the first table of that name, unless `family` selects another.
 template <class Visit>
-void dump_objects(unsigned message, const std::string& table, const Visit& visit) {
+void dump_objects(unsigned message, const std::string& table, const Visit& visit,
+                  std::uint8_t family = NFPROTO_UNSPEC, const std::string& chain = "") {
   static_assert(int{NFTA_RULE_TABLE} == int{NFTA_OBJ_TABLE});
   const io::Fd socket(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER));
   io::NetlinkRequest request(static_cast<std::uint16_t>(NFNL_SUBSYS_NFTABLES << 8 | message),
-                             NLM_F_DUMP, nfgenmsg{NFPROTO_UNSPEC, NFNETLINK_V0, 0});
+                             NLM_F_DUMP, nfgenmsg{family, NFNETLINK_V0, 0});
   if (!table.empty())
     request.attribute(NFTA_RULE_TABLE, std::as_bytes(std::span(table.c_str(), table.size() + 1)));
+  if (!chain.empty())
+    request.attribute(NFTA_RULE_CHAIN, std::as_bytes(std::span(chain.c_str(), chain.size() + 1)));
   const ConstBytes bytes = request.finish(1);
   if (::send(socket.get(), bytes.data(), bytes.size(), 0) < 0) return;
   // The kernel queues each part of a dump during the previous call, so none is ever pending.
@@ -88,15 +71,6 @@ void dump_objects(unsigned message, const std::string& table, const Visit& visit
                              visit(generic->nfgen_family, payload.subspan(sizeof *generic));
                          });
   }
-}
-
-// Increases by one with each transaction.
-std::uint32_t ruleset_generation() {
-  std::uint32_t out = 0;
-  dump_objects(NFT_MSG_GETGEN, "", [&](int, ConstBytes object) {
-    out = Reader(find_attribute(object, NFTA_GEN_ID)).u32be();
-  });
-  return out;
 }
 
 // Includes the table's handle, which differs in a restored copy. Empty if there is no such table.
@@ -118,6 +92,40 @@ void set_nft_deadline(std::optional<Instant> deadline) {
   nft_deadline = deadline ? *deadline - Instant{} : Nanoseconds::max();
 }
 
+Result<std::string, Error> run_netfilter_program(const std::string& name,
+                                                 std::vector<std::string> arguments,
+                                                 const std::string& input) {
+  const Error timeout{Errc::kTimeout, name + " does not respond", "nft list ruleset"};
+  if (is_nft_overdue()) return Fail(timeout);
+  // The owner of the node's directory could trace a child that runs as that user.
+  const io::AsInvoker invoker;
+  arguments.emplace(arguments.begin());
+  for (const char* directory : kProgramDirectories) {
+    arguments.front() = directory + name;
+    auto child = io::ChildProcess::spawn(arguments, {.mode = io::ChildProcess::Mode::kCapture,
+                                                     .environment = {},
+                                                     .inherit_environment = false,
+                                                     .capability = CAP_NET_ADMIN});
+    if (!child) continue;
+    auto output = child->communicate(input, SIZE_MAX, is_nft_overdue);
+    if (!output) child->signal(SIGKILL);
+    const io::ExitStatus status = child->wait();
+    if (!output) return Fail(timeout);
+    if (status.code == 0) return *std::move(output);
+    return Fail(Error{Errc::kPermission, name + " failed: " + output->substr(0, output->find('\n')),
+                      "this requires CAP_NET_ADMIN and a kernel with nftables and NAT support"});
+  }
+  return Fail(Error{Errc::kPermission, "cannot run " + name, "apt install nftables"});
+}
+
+std::uint32_t ruleset_generation() {
+  std::uint32_t out = 0;
+  dump_objects(NFT_MSG_GETGEN, "", [&](int, ConstBytes object) {
+    out = Reader(find_attribute(object, NFTA_GEN_ID)).u32be();
+  });
+  return out;
+}
+
 std::string NftTable::script(const std::string& body) const {
   const std::string table = "table " + family_ + " " + name_;
   return "add " + table + "\ndelete " + table + "\n" +
@@ -132,7 +140,8 @@ Result<void, Error> NftTable::load(const std::string& body) {
   // After a concurrent transaction, the snapshot may show another program's contents.
   for (int attempt = 0; attempt < kAttemptsMax; ++attempt) {
     const std::uint32_t generation = ruleset_generation();
-    if (auto done = run_nft(script(body)); !done) return done;
+    if (const auto done = run_netfilter_program("nft", {"--file=-"}, script(body)); !done)
+      return Fail(done.error());
     snapshot_ = read_snapshot(name_);
     if (ruleset_generation() == generation + 1) break;
   }
@@ -183,8 +192,10 @@ void NftMonitor::drain() const {
   while (::recv(fd(), nullptr, 0, 0) >= 0 || errno == ENOBUFS) continue;
 }
 
-bool is_nft_installed() {
-  return std::ranges::any_of(kNftPaths, [](const char* path) { return ::access(path, F_OK) == 0; });
+bool is_netfilter_program_installed(const std::string& name) {
+  return std::ranges::any_of(kProgramDirectories, [&](const char* directory) {
+    return ::access((directory + name).c_str(), F_OK) == 0;
+  });
 }
 
 std::vector<std::string> nft_table_names() {
@@ -196,15 +207,28 @@ std::vector<std::string> nft_table_names() {
 }
 
 std::vector<NftChain> chains_at(NftHook hook) {
-  const std::map<int, const char*> families = {
-      {NFPROTO_INET, "inet"}, {NFPROTO_IPV4, "ip"}, {NFPROTO_IPV6, "ip6"}};
   std::vector<NftChain> out;
   dump_objects(NFT_MSG_GETCHAIN, "", [&](int family, ConstBytes object) {
     Reader number(find_attribute(find_attribute(object, NFTA_CHAIN_HOOK), NFTA_HOOK_HOOKNUM));
-    if (!families.contains(family) || number.u32be() != static_cast<std::uint32_t>(hook)) return;
-    out.push_back({families.at(family), string_attribute(object, NFTA_CHAIN_TABLE),
-                   string_attribute(object, NFTA_CHAIN_NAME)});
+    if (number.u32be() != static_cast<std::uint32_t>(hook)) return;
+    for (const auto& [id, name] : kIpFamilies) {
+      if (id != family) continue;
+      out.push_back({std::string(name), string_attribute(object, NFTA_CHAIN_TABLE),
+                     string_attribute(object, NFTA_CHAIN_NAME),
+                     Reader(find_attribute(object, NFTA_CHAIN_POLICY)).u32be() == NF_DROP});
+    }
   });
+  return out;
+}
+
+bool has_rule_with(const NftChain& chain, std::string_view text) {
+  bool out = false;
+  const auto search = [&](int, ConstBytes rule) {
+    out |= as_string_view(rule).find(text) != text.npos;
+  };
+  for (const auto& [id, name] : kIpFamilies) {
+    if (name == chain.family) dump_objects(NFT_MSG_GETRULE, chain.table, search, id, chain.name);
+  }
   return out;
 }
 

@@ -65,14 +65,26 @@ class NftMonitor {
   io::Fd socket_;
 };
 
-bool is_nft_installed();
+// Runs a program of /usr/sbin or /sbin with CAP_NET_ADMIN, and returns its output. Errors:
+// kPermission (it is missing or failed), kTimeout (see set_nft_deadline()).
+Result<std::string, Error> run_netfilter_program(const std::string& name,
+                                                 std::vector<std::string> arguments,
+                                                 const std::string& input);
+bool is_netfilter_program_installed(const std::string& name);
+inline bool is_nft_installed() { return is_netfilter_program_installed("nft"); }
+
+// Increases by one with each transaction.
+std::uint32_t ruleset_generation();
 std::vector<std::string> nft_table_names();
 
 struct NftChain {
   std::string family, table, name;
+  bool drops_by_default = false;
 };
 enum class NftHook : std::uint8_t { kInput = 1, kForward = 2 };
 // Lists the base chains of all ip, ip6 and inet tables.
 std::vector<NftChain> chains_at(NftHook hook);
+// Whether the kernel's form of any rule contains `text`, for example in a comment or a jump.
+bool has_rule_with(const NftChain& chain, std::string_view text);
 
 }  // namespace ginnel::daemon

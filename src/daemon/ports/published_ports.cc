@@ -247,10 +247,14 @@ void PublishedPorts::publish(std::uint16_t port, Served& entry) {
 
 void PublishedPorts::report_targets() {
   std::map<std::uint16_t, Endpoint> targets;
+  std::set<Endpoint> sockets;
   for (const auto& [port, entry] : served_) {
-    if (is_served(port)) targets[port] = entry.target;
+    if (!is_served(port)) continue;
+    targets[port] = entry.target;
+    for (const auto& listener : listeners_.at(port)) sockets.insert(listener->local());
   }
   tcp_switch_.set_served(std::move(targets));
+  on_served_(std::move(sockets));
 }
 
 }  // namespace ginnel::daemon

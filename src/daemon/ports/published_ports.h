@@ -2,7 +2,9 @@
 // on the overlay addresses, so the kernel gives each port one owner. See docs/design/ports.md.
 // Event loop thread only.
 #pragma once
+#include <functional>
 #include <map>
+#include <set>
 
 #include "api/broker/port_binder.h"
 #include "daemon/tcp_switch/tcp_switch.h"
@@ -15,9 +17,13 @@ std::optional<Id> member_at(const node::Node& node, const Address& address);
 
 class PublishedPorts final : public broker::PortBinder {
  public:
+  // Receives the sockets that ports.serve has bound, whenever they may have changed.
+  using OnServed = std::function<void(std::set<Endpoint>)>;
+
   // `tun` is null for userspace networking. All arguments outlive this object.
-  PublishedPorts(runtime::Engine& engine, tcp_switch::TcpSwitch& tcp_switch, const io::Tun* tun)
-      : engine_(engine), tcp_switch_(tcp_switch), tun_(tun) {}
+  PublishedPorts(runtime::Engine& engine, tcp_switch::TcpSwitch& tcp_switch, const io::Tun* tun,
+                 OnServed on_served)
+      : engine_(engine), tcp_switch_(tcp_switch), tun_(tun), on_served_(std::move(on_served)) {}
   ~PublishedPorts();
   PublishedPorts(const PublishedPorts&) = delete;
 
@@ -59,6 +65,7 @@ class PublishedPorts final : public broker::PortBinder {
   io::EventLoop& loop_ = engine_.loop();
   tcp_switch::TcpSwitch& tcp_switch_;
   const io::Tun* const tun_;
+  const OnServed on_served_;
   std::vector<Address> addresses_ = engine_.node().self().addresses;
   // All published ports. A list is empty without a TUN device, and after a failure to rebind.
   std::map<std::uint16_t, std::vector<std::unique_ptr<io::TcpListener>>> listeners_;

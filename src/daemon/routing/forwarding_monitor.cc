@@ -1,7 +1,6 @@
 #include "daemon/routing/forwarding_monitor.h"
 
 #include "base/writer.h"
-#include "daemon/host_network/firewall_fix.h"
 #include "dataplane/checksum.h"
 #include "io/clock.h"
 
@@ -69,7 +68,7 @@ Error unshared_exit_error(const std::string& interface) {
 }
 
 void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& network,
-                              const NftTable& table) {
+                              const NftTable& table, OpenFirewall setting) {
   const std::vector<AdvertisedRoute>& routes = firewall.advertised;
   blocked_.clear();
   lan_problems_.clear();
@@ -98,7 +97,7 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
   previous_ = std::exchange(counters_, table.counters());
   if (table.is_damaged()) return;  // its counters prove nothing, and it is about to be repaired
   for (std::size_t i = 0; i < routes.size(); ++i) {
-    if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i]))
+    if (auto error = evaluate(routes[i].range, std::to_string(i), probes[i], setting))
       blocked_.emplace(routes[i].range, *std::move(error));
   }
   check_lans(firewall);
@@ -108,9 +107,9 @@ void ForwardingMonitor::check(const Firewall& firewall, const NetworkView& netwo
 
 void ForwardingMonitor::check_lans(const Firewall& firewall) {
   if (never_passes(kLanToExitCounter)) {
-    lan_problems_.push_back({Errc::kDenied,
-                             "the host firewall drops packets from the LAN to the exit node",
-                             firewall_fix(NftHook::kForward, tun_.name(), true)});
+    lan_problems_.push_back(
+        {Errc::kDenied, "the host firewall drops packets from the LAN to the exit node",
+         firewall_fix(NftHook::kForward, tun_.name(), true, OpenFirewall::kNoEffect)});
   }
   for (const auto index : firewall.host.downlinks) {
     if (never_passes(kUnsharedCounter + std::to_string(index.value())))
@@ -223,7 +222,7 @@ std::optional<bool> ForwardingMonitor::DropStreak::confirm(Instant now,
 }
 
 std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std::string& number,
-                                                 Probe probe) {
+                                                 Probe probe, OpenFirewall setting) {
   RouteState& state = states_[range];
   // The subnet has moved behind a gateway. At the first check, replies may predate the route's
   // loss.
@@ -249,7 +248,7 @@ std::optional<Error> ForwardingMonitor::evaluate(const Prefix& range, const std:
 
   const auto firewall_error = [&](const std::string& traffic, NftHook hook) {
     return Error{Errc::kDenied, "the host firewall drops " + traffic,
-                 firewall_fix(hook, tun_.name(), v4)};
+                 firewall_fix(hook, tun_.name(), v4, setting)};
   };
   if (state.probe_failed && !state.is_selective)
     return firewall_error("packets forwarded to " + range.text(), NftHook::kForward);

@@ -4,7 +4,7 @@
 #pragma once
 #include "base/instant.h"
 #include "daemon/host_network/firewall.h"
-#include "daemon/host_network/nftables.h"
+#include "daemon/host_network/firewall_fix.h"
 #include "io/linux/netlink.h"
 #include "io/linux/tun.h"
 
@@ -19,7 +19,8 @@ class ForwardingMonitor {
   explicit ForwardingMonitor(const io::Tun& tun) : tun_(tun) {}
 
   // `table` must currently contain firewall.main_table().
-  void check(const Firewall& firewall, const NetworkView& network, const NftTable& table);
+  void check(const Firewall& firewall, const NetworkView& network, const NftTable& table,
+             OpenFirewall setting);
   // The advertised ranges that do not work, as of the last check.
   const std::map<Prefix, Error>& blocked() const { return blocked_; }
   // What goes wrong between the tunnel and this host's LANs, as of the last check.
@@ -50,7 +51,8 @@ class ForwardingMonitor {
 
   bool is_disconnected(const NetworkView& network, const Prefix& range);
   Probe send_probe(io::Netlink& netlink, const Firewall& firewall, const Prefix& range) const;
-  std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe);
+  std::optional<Error> evaluate(const Prefix& range, const std::string& number, Probe probe,
+                                OpenFirewall setting);
   void check_lans(const Firewall& firewall);
   bool has_increased(const std::string& counter);
   bool has_increased_recently(const std::string& counter);

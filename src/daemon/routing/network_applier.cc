@@ -12,6 +12,7 @@ NetworkApplier::NetworkApplier(const std::filesystem::path& state_directory, Tun
     : tun_(tun),
       kill_switch_(kill_switch),
       host_(state_directory, tun.device().name(), tun.is_persistent()),
+      iptables_(tun.device().name()),
       monitor_(tun.device()) {}
 
 NetworkApplier::Report NetworkApplier::apply(Desired desired) {
@@ -20,7 +21,8 @@ NetworkApplier::Report NetworkApplier::apply(Desired desired) {
   const runtime::HostNetwork& network = desired.network;
   if (firewall.recovery.needs_time) firewall.recovery.names.merge(read_time_servers());
   // Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
-  for (const Address& address : desired.guest_dns_addresses) {
+  for (const Address& address : firewall.dns_addresses) {
+    if (!desired.serves_guests) break;
     if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
       out.foreign_resolvers.insert(address);
     } else {
@@ -30,12 +32,21 @@ NetworkApplier::Report NetworkApplier::apply(Desired desired) {
 
   const auto readdressed = change_addresses(desired);
   out.outcome = configure(desired);
+  // A failed nft has usually left the previous table, and closing everything would cut off the
+  // node's clients. Only without any table would the rules open more than the node serves.
+  const bool opens =
+      desired.opens_firewall && (!out.outcome.firewall || host_.main_table().has_rules());
+  out.iptables =
+      iptables_.apply(opens ? firewall.openings(tun_.device().name()) : std::vector<Opening>());
+  const OpenFirewall setting = out.iptables.failure     ? OpenFirewall::kNoEffect
+                               : desired.opens_firewall ? OpenFirewall::kOn
+                                                        : OpenFirewall::kOff;
   if (tun_.is_active()) {
     out.device = repair_device(tun_, network);
     const bool can_forward = !out.outcome.firewall && !out.outcome.forwarding;
     if (can_forward || firewall.advertised.empty())
       monitor_.check(firewall, {network.interfaces, network.addresses, network.routes},
-                     host_.main_table());
+                     host_.main_table(), setting);
   }
   if (!readdressed) out.device = {"the node has a new address", readdressed.error()};
 

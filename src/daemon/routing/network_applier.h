@@ -1,8 +1,9 @@
 // Applies what the NetworkPlanner wants to the kernel: the firewall, forwarding, routes, the kill
-// switch and the TUN device, in that order. Runs on a Reconciler's thread, and knows nothing of the
-// node. Destruction reverts all changes but a kill switch.
+// switch, iptables and the TUN device, in that order. Runs on a Reconciler's thread, and knows
+// nothing of the node. Destruction reverts all changes but a kill switch.
 #pragma once
 #include "daemon/host_network/host_configurator.h"
+#include "daemon/host_network/iptables.h"
 #include "daemon/routing/forwarding_monitor.h"
 #include "daemon/routing/kill_switch.h"
 #include "daemon/tun/tun_link.h"
@@ -14,14 +15,15 @@ class NetworkApplier {
   struct Desired {
     Firewall firewall;  // apply() fills in the parts that it reads from the host
     runtime::HostNetwork network;
-    std::vector<Address> addresses;         // the node's
-    std::set<Address> guest_dns_addresses;  // where the overlay's DNS server serves guests
+    std::vector<Address> addresses;  // the node's
+    bool serves_guests = false;      // with the overlay's DNS server
     bool kill_switch = false;
     bool requires_firewall = true;  // tun.require_firewall
+    bool opens_firewall = false;    // tun.open_firewall
   };
   struct Report {
     HostConfigurator::Outcome outcome;
-    Repair device;
+    Repair device, iptables;
     std::vector<Address> addresses;       // the node's, as far as the device has followed them
     std::set<Address> foreign_resolvers;  // those on which another program has port 53
     // See HostConfigurator.
@@ -45,6 +47,7 @@ class NetworkApplier {
   TunLink& tun_;
   KillSwitch& kill_switch_;
   HostConfigurator host_;
+  IptablesRules iptables_;  // relies on host_'s tables, so it is destroyed first
   ForwardingMonitor monitor_;
 };
 

@@ -9,6 +9,7 @@
 #include "node/node.h"
 #include "node/reporting/status_view.h"
 #include "node/routing/routes/route_selector.h"
+#include "setup/firewall_default.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -166,7 +167,8 @@ NetworkPlanner::NetworkPlanner(runtime::Engine& engine, TunLink& tun, KillSwitch
       reconciler_(reconciler),
       repairs_(repairs),
       callbacks_(std::move(callbacks)),
-      applier_(engine.startup_state().store.directory(), tun, kill_switch) {
+      applier_(engine.startup_state().store.directory(), tun, kill_switch),
+      opens_firewall_by_default_(setup::opens_firewall_by_default(engine.startup_state().store)) {
   report_.addresses = tun.addresses();
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
@@ -197,7 +199,13 @@ void NetworkPlanner::members_changed() {
 void NetworkPlanner::set_dns_addresses(std::set<Address> addresses) {
   if (addresses == dns_addresses_) return;
   dns_addresses_ = std::move(addresses);
-  if (serves_guests()) reconciler_.update();
+  reconciler_.update();
+}
+
+void NetworkPlanner::set_served_ports(std::set<Endpoint> ports) {
+  if (ports == served_ports_) return;
+  served_ports_ = std::move(ports);
+  reconciler_.update();
 }
 
 Reconciler::Work NetworkPlanner::plan() {
@@ -206,13 +214,16 @@ Reconciler::Work NetworkPlanner::plan() {
   } else {
     firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
   }
+  firewall_.dns_addresses = dns_addresses_;
+  firewall_.served_ports = served_ports_;
   const NetworkApplier::Desired desired{
       .firewall = firewall_,
       .network = network_,
       .addresses = addresses_,
-      .guest_dns_addresses = serves_guests() ? dns_addresses_ : std::set<Address>(),
+      .serves_guests = serves_guests(),
       .kill_switch = has_kill_switch_,
-      .requires_firewall = engine_.config().tun.require_firewall};
+      .requires_firewall = engine_.config().tun.require_firewall,
+      .opens_firewall = engine_.config().tun.open_firewall.value_or(opens_firewall_by_default_)};
   Ranges routed, advertised;
   for (const auto& [range, router] : reported_routers_) routed.insert(range);
   for (const AdvertisedRoute& route : firewall_.advertised) advertised.insert(route.range);
@@ -243,6 +254,8 @@ void NetworkPlanner::handle_report(const NetworkApplier::Report& report) {
   const HostConfigurator::Outcome& outcome = report.outcome;
   repairs_.record("the firewall and routes",
                   {outcome.drift, outcome.firewall ? outcome.firewall : outcome.routes});
+  // A ruleset that iptables cannot read may well allow the traffic, so a failure is only a warning.
+  repairs_.record("the iptables rules", {report.iptables.drift});
   repairs_.record("the TUN device", report.device);
   if (has_new_addresses) callbacks_.on_addresses();
 }
@@ -472,6 +485,10 @@ std::vector<Error> NetworkPlanner::forwarding_problems() const {
                               error_with_context(report_.outcome.firewall,
                                                  "the overlay is not protected from the LAN")}) {
     if (failure) out.push_back(*failure);
+  }
+  if (const auto& failure = report_.iptables.failure) {
+    out.push_back({failure->code, "cannot update the rules of tun.open_firewall: " + failure->text,
+                   "allow what Ginnel serves yourself, and set tun.open_firewall to no"});
   }
   std::ranges::copy(report_.lan_problems, std::back_inserter(out));
   return out;

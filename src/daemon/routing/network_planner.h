@@ -72,6 +72,8 @@ class NetworkPlanner {
   std::optional<Origin> origin_of(const Address& address) const;
   // Sets the addresses on which the overlay's DNS server is open.
   void set_dns_addresses(std::set<Address> addresses);
+  // Sets the sockets that ports.serve has bound.
+  void set_served_ports(std::set<Endpoint> ports);
 
  private:
   NetworkView network_view() const {
@@ -99,6 +101,8 @@ class NetworkPlanner {
   std::vector<Address> addresses_;
   bool has_kill_switch_ = false;
   std::set<Address> dns_addresses_;
+  std::set<Endpoint> served_ports_;
+  const bool opens_firewall_by_default_;
   Ranges installed_;                        // in both the latest report and the current pass
   Ranges forwarded_;                        // see RoutePolicy::forwarded
   std::map<Prefix, Id> reported_routers_;   // as of the last event
