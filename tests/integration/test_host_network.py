@@ -13,10 +13,11 @@ import pytest
 from support.host_lab import (CAFE, CONTAINER, EVERYTHING, EXIT_ANSWER, FORWARDING, HUB, LAPTOP, OFFICE, PRINTER, WEB,
                               Lab, assert_reaches, configure, in_mounts_of)
 from support.isolation import mount_namespace
-from support.mesh import NodeFailed
+from support.lab import World
+from support.mesh import Mesh, NodeFailed
 from support.netns import call
 from support.polling import wait_for
-from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns
+from support.probes import TIMEOUT, can_ping, family_of, observed_source, query_dns, route_states
 from support.resolved import Resolved
 from support.wireguard_go import WireGuardGo
 
@@ -329,6 +330,33 @@ def test_subnets_from_the_lan(lab, lifetime):
     lab.hub.cli("route", "rm", OFFICE[0])
     lab.wait_for_state(OFFICE[0], "waiting")
     assert "ginnel0" in laptop.ns.run("ip", "route", "get", PRINTER[0])
+
+
+def test_being_in_the_office_is_not_a_fault(ginnel, exit_stack):
+    world = exit_stack.enter_context(World(["samelan+v6"]))
+    mesh = exit_stack.enter_context(Mesh(ginnel, world))
+    (router, laptop), office = mesh.peers, ("192.168.10.0/24", "2001:db8:a:1::/64")
+    for subnet in office:
+        router.cli("route", "add", subnet)
+
+    def warnings():
+        return [entry for entry in laptop.status()["health"] if "out of the tunnel" in entry["text"]]
+
+    # The router is first reachable only through the hub, as from another LAN with these addresses.
+    router.ns.run("nft", "table inet far { chain c { type filter hook input priority 0; "
+                         f"meta l4proto udp ip saddr != {world.hubs[0].addresses[0]} drop; "
+                         "meta l4proto udp meta nfproto ipv6 drop; }; }")
+    configure(laptop, "routes.accept", f"any via {router.name}")
+    wait_for("both subnets are reported", lambda: len(warnings()) == 2)
+    laptop.cli("ping", router.name, "-c", "1")
+    assert len(warnings()) == 2 and not re.search("kill_switch|routes.local", str(warnings()))
+    laptop.stop()
+    router.ns.run("nft", "delete table inet far")
+    laptop.up()  # and sends nothing to the router
+    for subnet in office:
+        wait_for("the route is known", lambda: route_states(laptop, subnet) == {router.name: "clash"})
+    wait_for("the laptop is healthy", lambda: laptop.status()["health"] == [])
+    assert "dev eth0" in laptop.ns.run("ip", "route", "get", "192.168.10.1")
 
 
 @pytest.mark.parametrize("length", [24, 16, 8])

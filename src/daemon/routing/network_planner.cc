@@ -5,7 +5,10 @@
 #include "base/problems.h"
 #include "daemon/routing/recovery_traffic.h"
 #include "io/clock.h"
+#include "local_api/doc/status.h"
 #include "local_api/status/peers.h"
+#include "node/core/ping_ids.h"
+#include "node/messaging/pings.h"
 #include "node/node.h"
 #include "node/reporting/status_view.h"
 #include "node/routing/routes/route_selector.h"
@@ -77,18 +80,50 @@ Error overlay_overlap_error(const Address& address, const HostLayout& host) {
           "renumber it, or restart without routes.kill_switch to make the overlay IPv6-only"};
 }
 
-// A laptop in the office is indistinguishable from one on a LAN that imitates the office.
-std::vector<Error> diverted_routes(const Ranges& accepted, const Firewall& firewall) {
-  std::vector<Error> out;
-  for (const Prefix& subnet : firewall.host.assigned_subnets) {
-    for (const Prefix& range : accepted) {
-      if (!intersects(range, subnet) || is_covered(range, firewall.scope.advertised)) continue;
-      out.push_back({Errc::kAddressInUse,
-                     "the LAN's subnet " + subnet.text() + " takes traffic for " + range.text() +
-                         " out of the tunnel",
-                     "if you do not trust this LAN: ginnel config set routes.kill_switch true; if "
-                     "you do, add the subnet to routes.local"});
+// A subnet that the LAN has assigned, and an accepted route from which it takes traffic.
+using Diversion = std::pair<Prefix, Prefix>;
+
+// Returns the routers of each.
+std::map<Diversion, std::set<Id>> find_diversions(const node::Node& node,
+                                                  const Firewall& firewall) {
+  std::map<Diversion, std::set<Id>> out;
+  for (const node::RouteEntry& entry : node.routes().entries()) {
+    if (!entry.is_accepted || is_exit(entry.range)) continue;
+    for (const Prefix& subnet : firewall.host.assigned_subnets) {
+      if (intersects(entry.range, subnet) && !is_covered(entry.range, firewall.scope.advertised))
+        out[{subnet, entry.range}].insert(entry.router);
     }
+  }
+  return out;
+}
+
+// A path has only one address family, so on a dual-stack LAN it also speaks for the other one.
+bool is_reached_in(const Prefix& subnet, const PathInfo& path, const HostLayout& host) {
+  const auto endpoint = Endpoint::parse(path.endpoint);
+  if (!endpoint || !doc::is_direct(path.kind)) return false;
+  const Prefix router = Prefix::host(endpoint->address);
+  if (router.address.is_v4() == subnet.address.is_v4()) return covers(subnet, router);
+  return std::ranges::any_of(host.local, [&](const auto& other) {
+    return host.uplink_subnets.contains(other.first) && covers(other.first, router) &&
+           other.second == host.local.at(subnet);
+  });
+}
+
+// A LAN on which the route's router answers is taken for the office. One that imitates the office
+// could relay those packets, so this decides only about the warning, and never about routing.
+std::vector<Error> diverted_routes(const node::Node& node, const Firewall& firewall) {
+  std::vector<Error> out;
+  for (const auto& [diversion, routers] : find_diversions(node, firewall)) {
+    const Prefix& subnet = diversion.first;
+    const auto is_on_lan = [&](const Id& router) {
+      return is_reached_in(subnet, lookup_peer(node, router).path, firewall.host);
+    };
+    if (std::ranges::any_of(routers, is_on_lan)) continue;
+    out.push_back({Errc::kAddressInUse,
+                   "the LAN's subnet " + subnet.text() + " takes traffic for " +
+                       diversion.second.text() + " out of the tunnel",
+                   "if this is the route's own LAN, nothing is wrong, but its router does not "
+                   "answer here; otherwise, use another network, or renumber one of the two"});
   }
   return out;
 }
@@ -216,6 +251,7 @@ Reconciler::Work NetworkPlanner::plan() {
   }
   firewall_.dns_addresses = dns_addresses_;
   firewall_.served_ports = served_ports_;
+  ping_diverted_routers();
   const NetworkApplier::Desired desired{
       .firewall = firewall_,
       .network = network_,
@@ -375,6 +411,19 @@ void NetworkPlanner::report_side_effects() {
   }
 }
 
+// In the office, no traffic goes to its router, so diverted_routes() would have no path to judge.
+void NetworkPlanner::ping_diverted_routers() {
+  constexpr Nanoseconds kInterval = 10s;
+  std::set<Id> routers;
+  for (auto& [diversion, ids] : find_diversions(engine_.node(), firewall_)) routers.merge(ids);
+  const Instant now = io::now();
+  if (routers.empty()) next_router_ping_ = now;
+  if (routers.empty() || now < next_router_ping_) return;
+  next_router_ping_ = now + kInterval;
+  for (const Id& router : routers)
+    (void)engine_.node().pings().send(now, router.text(), node::kRouterProbeId, 0, 0);
+}
+
 std::vector<Error> NetworkPlanner::side_effects() const {
   std::vector<Error> out;
   for (const auto& [range, interface] : firewall_.host.overridden) {
@@ -495,7 +544,7 @@ std::vector<Error> NetworkPlanner::forwarding_problems() const {
 }
 
 std::vector<Error> NetworkPlanner::problems() const {
-  std::vector<Error> out = diverted_routes(accepted_subnets(engine_.node()), firewall_);
+  std::vector<Error> out = diverted_routes(engine_.node(), firewall_);
   std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
   for (const Address& address : firewall_.host.addresses) {
     if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;

@@ -87,6 +87,7 @@ class NetworkPlanner {
   void handle_report(const NetworkApplier::Report& report);
   void report_router_changes();
   void report_side_effects();
+  void ping_diverted_routers();
 
   runtime::Engine& engine_;
   const TunLink& tun_;
@@ -103,6 +104,7 @@ class NetworkPlanner {
   std::set<Address> dns_addresses_;
   std::set<Endpoint> served_ports_;
   const bool opens_firewall_by_default_;
+  Instant next_router_ping_;
   Ranges installed_;                        // in both the latest report and the current pass
   Ranges forwarded_;                        // see RoutePolicy::forwarded
   std::map<Prefix, Id> reported_routers_;   // as of the last event
