@@ -14,7 +14,6 @@ import time
 
 import pytest
 
-from support import SOURCE_DIR
 from support.enroll import ANN, PAGE, SOCKET, start_login_host
 from support.machine import CLIENT_UID, Machine
 from support.polling import TIMEOUT
@@ -62,16 +61,12 @@ def seconds_until(text):
     return datetime.datetime.fromisoformat(text).timestamp() - time.time()
 
 
-def test_role_is_refused_every_other_call(machine):
-    table = (SOURCE_DIR / "src/daemon/api/api_table.cc").read_text().partition("kRoutes[] = {")[2]
-    routes = re.findall(r'\{"([A-Z]+)",\s+"([^"]+)"', table)
-    assert len(routes) == len(re.findall(r"\b(?:serve|sign|list|administer)<", table)) > 60
-    own = {f"/v1/enroll/{action}" for action in ("devices", "token", "client", "extend")}
+def test_role_is_refused_other_calls(machine):
+    """api_table_test.cc covers every route. These samples show that the socket applies the table."""
     before = query(machine, "audit")
-    for method, path in routes:
-        target = path + "hub-a" if path.endswith("/") else path
-        groups = "readers,apps" if path in own else "enrollers"
-        assert is_refused(request(machine, target, GREEDY | {"owner": ANN}, method, groups)), path
+    for method, path in (("GET", "/v1/status"), ("GET", "/v1/members/hub-a"), ("POST", "/v1/ping"), ("POST", "/v1/invite")):
+        assert is_refused(request(machine, path, GREEDY | {"owner": ANN}, method)), path
+    assert is_refused(request(machine, "/v1/enroll/token", {"owner": ANN}, groups="readers,apps"))
     for path in ("/v1/enroll/token/../../invite", "/v1/enroll/", "/metrics"):
         assert "error" in request(machine, path, {"owner": ANN}), path
     assert query(machine, "audit") == before
