@@ -134,15 +134,15 @@ Result<void, Error> SelfEnrollment::check_new_device(const std::string& owner) c
   const auto owned = devices(owner);
   if (!owned) return Fail(owned.error());
   if (auto allowed = check_key(); !allowed) return allowed;
+  // A node can leave by itself, so a used token must count too. A client cannot.
   std::size_t count = owned->size();
   for (const records::RecordPtr& record : authority_.all<records::Invitation>()) {
     count += record->as<records::Invitation>().tenure.owner.name == owner &&
-             wall_ < records::to_wall(record->time) + kOneDay &&
-             registry_.uses_of(record->hash) == 0;
+             wall_ < records::to_wall(record->time) + kOneDay;
   }
   if (count < kDevicesMax) return {};
   return refusal(owner + " has reached the limit of " + std::to_string(kDevicesMax) +
-                 " devices, which includes the unused tokens of the last day");
+                 " for devices plus tokens of the last day");
 }
 
 Result<std::string, Error> SelfEnrollment::invite(const std::string& owner,

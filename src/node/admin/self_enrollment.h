@@ -40,7 +40,7 @@ struct OwnedDevice {
 class SelfEnrollment {
  public:
   static constexpr std::chrono::seconds kTokenLifetime = std::chrono::minutes(10);
-  // Per owner. An unused token counts for a day, so that one person cannot use up `key_share`.
+  // Per owner. Every token counts for a day too, so that one person cannot use up `key_share`.
   static constexpr std::size_t kDevicesMax = 20;
 
   SelfEnrollment(const EnrollRules& rules, Administration& admin, const AdminSigner& signer,

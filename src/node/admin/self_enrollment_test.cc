@@ -260,6 +260,43 @@ TEST_F(SelfEnrollmentTest, LimitsOnePersonAndLeavesTheKeyAbleToRevoke) {
   EXPECT_TRUE(at("login").admin().offboard(now(), kAnn));
 }
 
+// A node can leave by itself, which frees its slot, but not the records that were signed for it.
+TEST_F(SelfEnrollmentTest, JoiningAndLeavingDoesNotEscapeTheLimit) {
+  std::size_t tokens = 0;
+  for (; tokens <= SelfEnrollment::kDevicesMax; ++tokens) {
+    const std::string name = SelfEnrollment::generate_name(rng_);
+    const auto token = role().invite(kAnn, name);
+    if (!token) break;
+    wait(2s);
+    ASSERT_TRUE(add(name, *token));
+    wait(3s);
+    at(name).deregister(now());
+    wait(7s);
+    stop(name);
+    ASSERT_TRUE(role().devices(kAnn)->empty());
+  }
+  EXPECT_EQ(tokens, SelfEnrollment::kDevicesMax);
+  EXPECT_TRUE(token_for("ben@example.org"));
+  pass_days(1);
+  EXPECT_TRUE(token_for(kAnn));
+}
+
+TEST_F(SelfEnrollmentTest, ClientsAndExtensionsAreLimitedToo) {
+  std::vector<Id> ids;
+  while (ids.size() <= SelfEnrollment::kDevicesMax && role().check_new_device(kAnn))
+    ids.push_back(client("login", {kAnn, in(1h)}));
+  EXPECT_EQ(ids.size(), SelfEnrollment::kDevicesMax);
+  pass_days(1);
+  EXPECT_FALSE(role().check_new_device(kAnn));  // although all have ended
+
+  for (int hours = 0; hours < 48; hours += 4) {
+    for (const Id& id : ids) ASSERT_TRUE(role().extend(kAnn, id));
+    skip_ahead(4h);
+    wait(5s);
+  }
+  EXPECT_EQ(at("login").authority().all<records::Ownership>().size(), 2 * ids.size());
+}
+
 TEST_F(SelfEnrollmentTest, DoesNothingWithoutASuffix) {
   rules_.owner_suffix.clear();
   EXPECT_FALSE(token_for(kAnn));
