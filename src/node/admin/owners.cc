@@ -1,3 +1,4 @@
+#include "node/admin/owners.h"
 
 #include "base/problem_ids.h"
 #include "base/rfc3339.h"
@@ -27,6 +28,17 @@ std::set<records::Key> admin_keys_owned_by(const std::string& owner,
 }
 
 }  // namespace
+
+std::vector<records::Owner> named_owners(const records::Authority& authority) {
+  std::vector<records::Owner> out;
+  for (const records::RecordPtr& record : authority.all<records::Invitation>())
+    out.push_back(record->as<records::Invitation>().tenure.owner);
+  for (const records::RecordPtr& record : authority.all<records::WgClient>())
+    out.push_back(record->as<records::WgClient>().tenure.owner);
+  for (const records::RecordPtr& record : authority.all<records::Ownership>())
+    out.push_back(record->as<records::Ownership>().applied_to({}).owner);
+  return out;
+}
 
 Result<records::Ownership, Error> Administration::plan_ownership(
     Instant now, const Id& id, const TenureOptions& options) const {
@@ -71,13 +83,7 @@ Result<void, Error> Administration::set_ownership(Instant now, const records::Ow
 
 // Records can be ahead of the current generation if an offboarding has become void.
 std::optional<records::Owner> Administration::last_generation_of(const std::string& owner) const {
-  std::vector<records::Owner> found;
-  for (const records::RecordPtr& record : authority_.all<records::Invitation>())
-    found.push_back(record->as<records::Invitation>().tenure.owner);
-  for (const records::RecordPtr& record : authority_.all<records::WgClient>())
-    found.push_back(record->as<records::WgClient>().tenure.owner);
-  for (const records::RecordPtr& record : authority_.all<records::Ownership>())
-    found.push_back(record->as<records::Ownership>().applied_to({}).owner);
+  std::vector<records::Owner> found = named_owners(authority_);
   std::erase_if(found, [&](const records::Owner& other) { return other.name != owner; });
   if (found.empty() || owner.empty()) return std::nullopt;
   found.push_back(authority_.current_owner(owner));

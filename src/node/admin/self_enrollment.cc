@@ -1,5 +1,6 @@
 #include "node/admin/self_enrollment.h"
 
+#include "node/admin/owners.h"
 #include "proto/wire/fields.h"
 
 namespace ginnel::node {
@@ -27,14 +28,7 @@ bool SelfEnrollment::is_offboarded(const std::string& owner) const {
   const records::Owner current = authority_.current_owner(owner);
   if (authority_.is_offboarded(current)) return true;  // a thief has used up the generations
   if (current.generation == 0) return false;
-  std::vector<records::Owner> named;
-  for (const records::RecordPtr& record : authority_.all<records::Invitation>())
-    named.push_back(record->as<records::Invitation>().tenure.owner);
-  for (const records::RecordPtr& record : authority_.all<records::WgClient>())
-    named.push_back(record->as<records::WgClient>().tenure.owner);
-  for (const records::RecordPtr& record : authority_.all<records::Ownership>())
-    named.push_back(record->as<records::Ownership>().applied_to({}).owner);
-  return std::ranges::count(named, current) == 0;
+  return std::ranges::count(named_owners(authority_), current) == 0;
 }
 
 Result<void, Error> SelfEnrollment::check_owner(const std::string& owner) const {
