@@ -9,6 +9,7 @@ import html
 import http.client
 import json
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -47,7 +48,8 @@ class Refusal(Exception):
 
 def signed_in_owner() -> str:
     claim = os.environ.get("GINNEL_OWNER_CLAIM", "")
-    owner = os.environ.get("OIDC_CLAIM_" + (claim or "email"), "")
+    # Apache replaces punctuation in a variable's name, as in the claim cognito:username.
+    owner = os.environ.get("OIDC_CLAIM_" + re.sub("[^A-Za-z0-9]", "_", claim or "email"), "")
     if not owner:
         raise Refusal(403, f"The sign-in did not provide your {claim or 'email'}.")
     # Some providers never say whether an address is verified. Naming the claim accepts that, but not a denial.

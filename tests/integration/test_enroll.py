@@ -149,6 +149,9 @@ def test_page_takes_the_owner_from_a_verified_email_or_the_configured_claim(mach
                            ({"OIDC_CLAIM_email": "\N{KELVIN SIGN}im@example.org"}, None),
                            ({"OIDC_CLAIM_email": "<i>@example.org"}, None),
                            (username | {"OIDC_CLAIM_name": "ben"}, "ben@example.org"),
+                           (username | {"GINNEL_OWNER_CLAIM": "cognito:username", "OIDC_CLAIM_cognito_username": "ben"}, "ben@example.org"),
+                           (username | {"GINNEL_OWNER_CLAIM": "https://a.example/user-id", "OIDC_CLAIM_https___a_example_user_id": "ben"},
+                            "ben@example.org"),
                            (username, None)]:
         status, _, body = visit(machine, **changes)
         assert (status, re.findall("<b>(.*)</b>", body)) == ((200, [owner]) if owner else (403, [])), changes
