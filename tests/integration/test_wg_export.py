@@ -121,6 +121,8 @@ def test_whole_export_is_compared(hub):
     unmoved = {"missing": [], "obsolete": [], "mtu": 1300}
     moved = unmoved | {"endpoint": "192.0.2.2:7700"}
     assert stale_files(hub) == {"auto": moved, "same": moved, "forwarded": moved | {"unverified": True}, "named": unmoved}
+    listed = [line for line in hub.run("policy", "show").splitlines() if "a new export" in line]
+    assert len(listed) == 5 and all(line.startswith("# ") for line in listed), "the output must stay a policy file"
     assert "auto needs a new export to set Endpoint = 192.0.2.2:7700 and to set MTU = 1300" in hub.run("why", "auto")
     wait_for("the gateway warns", lambda: "exported: auto, forwarded, same" in str(hub.health("E_NO_GATEWAY")))
 

@@ -1,5 +1,6 @@
 // policy check, diff, apply, confirm, rollback, show and test.
 #include <cmath>
+#include <sstream>
 
 #include "base/join_text.h"
 #include "cli/admin_call.h"
@@ -21,7 +22,10 @@ std::string warning_lines(const std::vector<std::string>& warnings, const std::s
 std::string stale_export_lines(const std::vector<doc::StaleExport>& clients,
                                const std::string& prefix) {
   std::string out;
-  for (const doc::StaleExport& client : clients) out += prefix + render_stale_export(client);
+  for (const doc::StaleExport& client : clients) {
+    std::istringstream lines(render_stale_export(client));
+    for (std::string line; std::getline(lines, line);) out += prefix + line + "\n";
+  }
   return out;
 }
 
