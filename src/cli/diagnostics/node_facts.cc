@@ -59,7 +59,7 @@ void add_hub(NodeFacts& facts, KnownHub hub) {
 }
 
 // Joining copies a hub's addresses from its record, so a hub that has moved since is at the ones in
-// its current record. The operator's own entries have no key.
+// its current record.
 bool has_current_record(const runtime::HubSource& source, const records::Authority& authority) {
   return source.key && std::ranges::any_of(authority.hubs(), [&](const auto& hub) {
            const records::RecordPtr record = authority.current<records::HubInfo>(hub.first);
@@ -76,12 +76,17 @@ void add_configured_hubs(NodeFacts& facts, const store::Identity& own,
     if (!authority.is_hub(authority.hub_id(record->signer)))
       skipped.insert(record->as<records::HubInfo>().session);
   }
-  for (const runtime::HubSource& source : runtime::hub_sources(facts.config, own.enrollment)) {
-    if (source.addresses.empty() || (source.key && skipped.contains(*source.key))) continue;
+  for (runtime::HubSource& source : runtime::hub_sources(facts.config, own.enrollment)) {
+    if (source.key && skipped.contains(*source.key)) continue;
+    // An address that the operator has entered since is still probed.
     if (has_current_record(source, authority)) {
-      facts.joined_at.insert(source.addresses.begin(), source.addresses.end());
-      continue;
+      for (const wire::HubEntry& hub : own.enrollment.hubs) {
+        for (const std::string& address : hub.endpoints) {
+          if (std::erase(source.addresses, address) > 0) facts.joined_at.insert(address);
+        }
+      }
     }
+    if (source.addresses.empty()) continue;
     add_hub(facts,
             {source.name.empty() ? source.addresses.front() : source.name, source.addresses, {}});
   }

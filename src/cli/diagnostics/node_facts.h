@@ -39,8 +39,8 @@ struct NodeFacts {
   bool joined = false;
   bool hub = false;
   setup::HeldKeys keys;
-  std::string device = "ginnel0";  // the TUN device that the node last used
-  bool opens_firewall_by_default = true;
+  std::string device = "ginnel0";          // the TUN device that the node last used
+  bool opens_firewall_by_default = false;  // as for an ephemeral node
   bool kill_switch_blocks = false;
   std::optional<Error> foreign_kill_switch;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
