@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <sstream>
 
+#include "io/clock.h"
+
 namespace ginnel::daemon {
 namespace {
 
@@ -10,6 +12,7 @@ namespace {
 // flushed. Instead, each has a comment: this prefix and the name of the device.
 constexpr std::string_view kOwnerPrefix = "managed-by-";
 constexpr std::string_view kAnyOwner = "managed-by-ginnel";
+constexpr Nanoseconds kRetryIntervalMax = 60s;
 
 const std::array<NftChain, 4>& iptables_chains() {
   static const std::array<NftChain, 4> chains = {{{"ip", "filter", "INPUT"},
@@ -102,7 +105,9 @@ IptablesRules::~IptablesRules() {
 
 Repair IptablesRules::apply(const std::vector<Opening>& openings) {
   auto current = std::pair(openings, ruleset_generation());
-  if (applied_ == current) return {};
+  const Instant now = io::now();
+  if (attempted_ == current && (!failure_ || now < failure_->retry_at))
+    return {.failure = failure_ ? std::optional(failure_->error) : std::nullopt};
   Repair out;
   for (std::size_t i = 0; i < chains_.size(); ++i) {
     const NftChain& chain = iptables_chains()[i];
@@ -111,7 +116,12 @@ Repair IptablesRules::apply(const std::vector<Opening>& openings) {
     if (!restored) out.failure = restored.error();
     if (restored && *restored) out.drift = "the chain " + chain.name + " was changed";
   }
-  applied_ = out.failure ? std::nullopt : std::optional(std::move(current));
+  attempted_ = std::move(current);
+  // A table that iptables cannot parse fails every time, so the retries become rarer.
+  const Instant since = failure_ ? failure_->since : now;
+  failure_.reset();
+  if (out.failure)
+    failure_ = Failure{*out.failure, since, now + std::min((now - since) / 2, kRetryIntervalMax)};
   return out;
 }
 

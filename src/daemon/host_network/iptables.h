@@ -32,6 +32,10 @@ class IptablesRules {
     std::vector<std::string> matches;  // of the rules that were last inserted
     std::vector<std::string> listing;  // those rules as iptables prints them
   };
+  struct Failure {
+    Error error;
+    Instant since, retry_at;
+  };
 
   // Returns true if it had to restore what another program has changed.
   Result<bool, Error> update(const NftChain& chain, const std::vector<std::string>& matches,
@@ -39,8 +43,9 @@ class IptablesRules {
 
   std::string device_;
   std::array<Chain, 4> chains_;
-  // What the latest call has applied without an error, and the ruleset that it started from.
-  std::optional<std::pair<std::vector<Opening>, std::uint32_t>> applied_;
+  // The openings of the latest attempt, and the ruleset that it started from.
+  std::optional<std::pair<std::vector<Opening>, std::uint32_t>> attempted_;
+  std::optional<Failure> failure_;  // of that attempt
 };
 
 }  // namespace ginnel::daemon

@@ -412,14 +412,21 @@ void NetworkPlanner::report_side_effects() {
 }
 
 // In the office, no traffic goes to its router, so diverted_routes() would have no path to judge.
+// Elsewhere, the overlap may be permanent and the uplink metered, so the pings become rarer.
 void NetworkPlanner::ping_diverted_routers() {
-  constexpr Nanoseconds kInterval = 10s;
+  constexpr Nanoseconds kSpacingMin = 10s, kSpacingMax = 10min;
   std::set<Id> routers;
   for (auto& [diversion, ids] : find_diversions(engine_.node(), firewall_)) routers.merge(ids);
   const Instant now = io::now();
-  if (routers.empty()) next_router_ping_ = now;
-  if (routers.empty() || now < next_router_ping_) return;
-  next_router_ping_ = now + kInterval;
+  if (routers.empty() || diverted_routes(engine_.node(), firewall_).empty())
+    diverted_since_.reset();
+  else if (!diverted_since_)
+    diverted_since_ = now;
+  const Nanoseconds age = now - diverted_since_.value_or(now);
+  if (routers.empty()) router_pinged_at_.reset();
+  if (routers.empty() || router_pinged_at_ > now - std::clamp(age / 4, kSpacingMin, kSpacingMax))
+    return;
+  router_pinged_at_ = now;
   for (const Id& router : routers)
     (void)engine_.node().pings().send(now, router.text(), node::kRouterProbeId, 0, 0);
 }

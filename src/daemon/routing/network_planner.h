@@ -104,7 +104,8 @@ class NetworkPlanner {
   std::set<Address> dns_addresses_;
   std::set<Endpoint> served_ports_;
   const bool opens_firewall_by_default_;
-  Instant next_router_ping_;
+  std::optional<Instant> router_pinged_at_;
+  std::optional<Instant> diverted_since_;   // while a route is diverted outside its own LAN
   Ranges installed_;                        // in both the latest report and the current pass
   Ranges forwarded_;                        // see RoutePolicy::forwarded
   std::map<Prefix, Id> reported_routers_;   // as of the last event
