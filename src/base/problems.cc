@@ -595,7 +595,7 @@ constexpr HintEntry kHints[] = {
     {HINT(kRetireLater, 517), "remove it with `ginnel revoke --retire` when the time comes",
      "retire it when the time comes; see admin().revoke()"},
     {HINT(kRevokeStrangersAndConfirm, 518),
-     "revoke those that you do not recognize, then add --yes",
+     "revoke those that you do not recognize, then add --admit",
      "revoke those that you do not recognize, then confirm the retirement"},
     {HINT(kRevokeImpostor, 519),
      "check `ginnel audit`, and revoke the node that is not entitled to it",

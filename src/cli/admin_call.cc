@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/join_text.h"
+#include "base/problem_ids.h"
 #include "base/rfc3339.h"
 #include "config/values.h"
 #include "io/clock.h"
@@ -21,10 +22,6 @@ std::string consequences_of(const doc::RevocationPlan::Target& target, bool is_r
   if (target.store && !is_retirement)
     out += subject + "holds the key-value store, which then needs `ginnel kv restore`\n";
   return out +
-         names_line(target.unconfirmed,
-                    subject + "alone vouches for these nodes, which lose access") +
-         names_line(target.admitted,
-                    "retiring " + target.name + " would admit these unconfirmed nodes") +
          names_line(target.wg_clients,
                     subject + "is the gateway of these WireGuard clients, which lose access") +
          names_line(target.routes, subject + "is a router for");
@@ -83,16 +80,25 @@ Result<doc::RevocationPlan, Error> review_revocation(Context& context, const Arg
     for (const std::string& peer : request.peers) unchecked.targets.emplace_back().id = peer;
     return unchecked;
   }
-  if (!plan || arguments.has("--yes")) return plan;
+  if (!plan) return plan;
   std::string text;
-  std::vector<std::string> names;
+  std::vector<std::string> names, admitted;
   for (const auto& target : plan->targets) {
     const std::string consequences = consequences_of(target, request.retire);
     if (!consequences.empty()) names.push_back(target.name);
-    text += consequences;
+    text += consequences + names_line(target.admitted, "retiring " + target.name +
+                                                           " admits these unconfirmed nodes");
+    admitted.insert(admitted.end(), target.admitted.begin(), target.admitted.end());
   }
-  if (names.empty()) return plan;
+  text +=
+      names_line(plan->unconfirmed, "no remaining hub vouches for these nodes, which lose access");
   if (!arguments.json) context.err << sanitize_text(context, text);
+  // Every retirement of a hub needs --yes, so that flag must not also admit a thief's nodes.
+  if (!admitted.empty() && !arguments.has("--admit"))
+    return Fail(Error{Errc::kUsage,
+                      "nothing was revoked, because that would admit " + join_text(admitted, ", "),
+                      hints::kRevokeStrangersAndConfirm});
+  if (names.empty() || arguments.has("--yes")) return plan;
   return Fail(Error{Errc::kUsage,
                     "nothing was revoked, because other nodes depend on " + join_text(names, ", "),
                     "a revocation is permanent; to proceed, repeat with --yes"});

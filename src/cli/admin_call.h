@@ -40,8 +40,8 @@ Outcome show_as_admin(Context& context, const Arguments& arguments, const char* 
   return show_response<Document>(context, arguments, response, render);
 }
 
-// Has the daemon validate a revocation, and returns what it covers. If other nodes depend on any of
-// that, and --yes is missing, prints the consequences and fails with kUsage.
+// Has the daemon validate a revocation, and returns what it covers. Prints the consequences, and
+// fails with kUsage if they need --yes or --admit and that flag is missing.
 Result<doc::RevocationPlan, Error> review_revocation(Context& context, const Arguments& arguments,
                                                      AdminClient& admin,
                                                      const doc::RevocationPlanRequest& request);

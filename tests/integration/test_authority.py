@@ -369,15 +369,22 @@ def test_stolen_hub_with_a_spent_token(net):
         intruder = net.start("intruder", second)
     wait_for("the intruder has access", lambda: reaches(intruder, "bob") and entry(net.admin, "intruder"))
 
-    assert "which lose access: intruder\n" in net.admin.call("revoke", "hub-b").stderr
-    assert "intruder" in net.admin.run("revoke", "--yes", "hub-b")
-    assert "unconfirmed nodes: intruder" in net.admin.call("revoke", "--retire", "hub-b").stderr
+    add_hub(net.admin, "hub-c")
+    wait_for("a second hub for the thief", lambda: "hub-c" in online_hubs(net.admin))
+
+    assert "which lose access: intruder\n" in net.admin.call("revoke", "hub-c", "hub-b").stderr
+    revoked = net.admin.call("revoke", "--yes", "hub-c", "hub-b")
     assert entry(net.admin, "intruder")["state"] == "unconfirmed"
+    assert revoked.returncode == 0 and "intruder" in revoked.stdout and "which lose access: intruder\n" in revoked.stderr
+    for flags in ([], ["--yes"]):
+        refused = net.admin.call("revoke", "--retire", *flags, "hub-b")
+        assert "unconfirmed nodes: intruder" in refused.stderr and "--admit" in refused.stderr
+        assert entry(net.admin, "intruder")["state"] == "unconfirmed"
     wait_for("bob drops the thief", lambda: not knows(bob, "intruder") and not knows(bob, "hub-b"))
     assert not reaches(intruder, "bob")
     wait_for("alice keeps her access", lambda: reaches(alice, "bob") and allows(bob, "alice"))
 
-    net.admin.run("nodes", "readmit", "intruder")
+    assert "unconfirmed nodes: intruder" in net.admin.call("revoke", "--retire", "--admit", "hub-b").stderr
     wait_for("a confirmed node returns", lambda: reaches(intruder, "bob"))
     net.admin.run("revoke", "--retire", "hub-b")
     assert not entry(net.admin, "hub-b")

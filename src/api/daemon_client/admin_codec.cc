@@ -48,7 +48,7 @@ struct AdminCaller {
   }
 
   void operator()(const AdminRequest::Revoke& x) const {
-    post("/v1/revoke", &AdminApi::sign<admin::revoke>, doc::PeerRequest{x.peer});
+    post("/v1/revoke", &AdminApi::sign<admin::revoke>, doc::RevokeRequest{x.peer});
   }
 
   void operator()(const AdminRequest::Tag& x) const {

@@ -106,6 +106,8 @@ Result<void, Error> vacate_store(Context& context, const Arguments& arguments, A
 }
 
 Outcome run_revoke(Context& context, const Arguments& arguments) {
+  if (arguments.has("--admit") && !arguments.has("--retire"))
+    return Fail(usage("revoke", "--admit requires --retire"));
   if (arguments.has("--owner")) return offboard_owner(context, arguments);
   AdminClient admin(context, arguments);
   const bool retires = arguments.has("--retire");
@@ -120,9 +122,14 @@ Outcome run_revoke(Context& context, const Arguments& arguments) {
   std::ranges::stable_sort(plan->targets, std::greater(), &doc::RevocationPlan::Target::hub);
   // The Id is used, because each revocation can change what a later name refers to.
   for (const auto& target : plan->targets) {
-    const doc::RetireRequest retirement{.peer = target.id, .yes = arguments.has("--yes")};
-    const auto response = retires ? admin.post("/v1/retire", retirement)
-                                  : admin.post("/v1/revoke", doc::PeerRequest{target.id});
+    doc::RevokeRequest revocation{.peer = target.id};
+    for (const auto& other : plan->targets) {
+      if (target.hub && other.hub && other.id != target.id)
+        revocation.also_revoked.push_back(other.id);
+    }
+    const doc::RetireRequest retirement{.peer = target.id, .yes = arguments.has("--admit")};
+    const auto response =
+        retires ? admin.post("/v1/retire", retirement) : admin.post("/v1/revoke", revocation);
     const Outcome done = show_response<doc::Revoked>(context, arguments, response,
                                                      retires ? retired_text : revoked_text);
     if (!done) return done;
@@ -175,6 +182,9 @@ std::vector<Command> revoke_commands() {
                         .description = "it was not stolen: unlist a peer and free its name, or "
                                        "confirm all nodes of a hub"},
                        {.name = "--yes", .description = "proceed for a hub, a gateway or a router"},
+                       {.name = "--admit",
+                        .description =
+                            "with --retire, confirm the unconfirmed nodes of a revoked hub"},
                        {.name = "--owner",
                         .value = "NAME",
                         .description = "revoke all tokens, nodes and WireGuard clients of NAME"}}}},

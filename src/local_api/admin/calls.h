@@ -22,7 +22,7 @@ Result<doc::CancelledInvite, Error> cancel_invite(node::Node& node,
 // Signs nothing. Fails if one of `peers` cannot be revoked.
 Result<doc::RevocationPlan, Error> plan_revocation(node::Node& node,
                                                    const doc::RevocationPlanRequest& request);
-Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request);
+Result<doc::Revoked, Error> revoke(node::Node& node, const doc::RevokeRequest& request);
 Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardRequest& request);
 Result<doc::Revoked, Error> retire(node::Node& node, const doc::RetireRequest& request);
 Result<doc::Nodes, Error> readmit(node::Node& node, const doc::PeerRequest& request);

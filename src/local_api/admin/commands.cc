@@ -209,8 +209,6 @@ doc::RevocationPlan::Target describe_target(node::Node& node, const Id& id, bool
   if (authority.is_revoked(id)) return out;
   out.hub = id.is_hub();
   out.store = !node.admin().check_retirement(id);
-  if (authority.is_hub(id) && !is_retirement)
-    out.unconfirmed = node.admin().dependents_of(io::now(), id);
   for (const auto& [name, client] : node.clients().all()) {
     if (client.gateway == id) out.wg_clients.push_back(name);
   }
@@ -290,11 +288,20 @@ Result<doc::RevocationPlan, Error> plan_revocation(node::Node& node,
   if (request.peers.empty()) ids = members_covered_by(node, request);
   doc::RevocationPlan out;
   for (const Id& id : *ids) out.targets.push_back(describe_target(node, id, request.retire));
+  const auto is_hub = [&](const Id& id) { return node.authority().is_hub(id); };
+  if (!request.retire && std::ranges::any_of(*ids, is_hub))
+    out.unconfirmed = node.admin().dependents_of(io::now(), *ids);
   return out;
 }
 
-Result<doc::Revoked, Error> revoke(node::Node& node, const doc::PeerRequest& request) {
-  return revoke_with(node, request.peer, {});
+Result<doc::Revoked, Error> revoke(node::Node& node, const doc::RevokeRequest& request) {
+  node::RevokeOptions options;
+  for (const std::string& text : request.also_revoked) {
+    const auto id = Id::parse(text);
+    if (!id) return Fail(local_api::malformed_request_error());
+    options.also_revoked.push_back(*id);
+  }
+  return revoke_with(node, request.peer, options);
 }
 
 Result<doc::Offboarded, Error> offboard(node::Node& node, const doc::OffboardRequest& request) {

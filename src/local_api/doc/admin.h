@@ -187,6 +187,12 @@ struct Renamed {
 
 // ---- revocation ----
 
+struct RevokeRequest {
+  std::string peer;
+  std::vector<std::string> also_revoked{};  // the Ids of the other hubs that the caller revokes
+  GINNEL_FIELDS(peer, (also_revoked, omit_empty))
+};
+
 struct RetireRequest {
   std::string peer;
   bool yes = false;
@@ -211,13 +217,13 @@ struct RevocationPlan {
     bool store = false;  // it holds the key-value store
     std::vector<std::string> wg_clients;
     std::vector<std::string> routes;
-    std::vector<std::string> unconfirmed;  // the nodes that lose access with this hub
-    std::vector<std::string> admitted;     // the unconfirmed nodes that its retirement confirms
-    GINNEL_FIELDS(id, name, hub, store, wg_clients, routes, unconfirmed, admitted)
+    std::vector<std::string> admitted;  // the unconfirmed nodes that its retirement confirms
+    GINNEL_FIELDS(id, name, hub, store, wg_clients, routes, admitted)
   };
 
   std::vector<Target> targets;
-  GINNEL_FIELDS(targets)
+  std::vector<std::string> unconfirmed;  // the nodes that lose access with the hubs among them
+  GINNEL_FIELDS(targets, unconfirmed)
 };
 
 struct OpenToken {

@@ -86,12 +86,12 @@ bool Administration::is_supported(const records::Membership& membership,
       });
 }
 
-// The hubs whose word counts when `stolen` is revoked. The thief may have enrolled a hub of its own
-// with a spent token, and that one must not vouch for the thief's nodes. Empty if this node cannot
-// tell which are genuine.
-std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
+// The hubs whose word counts when those in `stolen` are revoked. The thief may have enrolled a hub
+// of its own with a spent token, and that one must not vouch for the thief's nodes. Empty if this
+// node cannot tell which are genuine.
+std::set<Id> Administration::hubs_independent_of(std::span<const Id> stolen) const {
   std::map<Id, records::Membership> others = authority_.hubs();
-  others.erase(stolen);
+  for (const Id& id : stolen) others.erase(id);
   const auto close = [&](std::set<Id> trusted) {
     for (std::size_t round = 0; round < others.size(); ++round) {
       for (const auto& [id, membership] : others) {
@@ -101,7 +101,7 @@ std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
     return trusted;
   };
   if (std::set<Id> trusted = close({}); !trusted.empty() || others.empty()) return trusted;
-  // No other hub is supported without `stolen`, which is normal if that is the first hub: nobody
+  // No other hub is supported without `stolen`, which is normal if that has the first hub: nobody
   // else saw the second one enroll. Admins invite hubs one after the other, so the second has the
   // oldest invitation, and must have seen all later ones. An overused or canceled invitation, or a
   // hub that the second has not seen, may be the thief's work.
@@ -120,27 +120,34 @@ std::set<Id> Administration::hubs_independent_of(const Id& stolen) const {
 // The hubs that keep their standing when `hub` is revoked. Fails if none of them could take over.
 Result<std::set<Id>, Error> Administration::find_remaining_hubs(
     const Id& hub, bool is_retirement, std::span<const Id> also_revoked) const {
-  std::set<Id> others = hubs_independent_of(hub);
+  std::vector<Id> revoked(also_revoked.begin(), also_revoked.end());
+  revoked.push_back(hub);
+  const auto stays = [&](const Id& id) { return std::ranges::count(revoked, id) == 0; };
+  std::set<Id> others;
   for (const auto& [id, membership] : authority_.hubs()) {
-    if (is_retirement && id != hub) others.insert(id);
+    if (id != hub) others.insert(id);
   }
-  if (others.empty() && authority_.hubs().size() > 1)
-    return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
-                      hints::kReadmitHubs});
-  for (const Id& id : also_revoked) others.erase(id);
+  if (!is_retirement && std::ranges::any_of(others, stays)) {
+    others = hubs_independent_of(revoked);
+    if (others.empty())
+      return Fail(Error{Errc::kUsage, "cannot tell which of the other hubs are genuine",
+                        hints::kReadmitHubs});
+  }
   if (std::ranges::none_of(others, [&](const Id& id) {
-        return authority_.current<records::HubInfo>(id) != nullptr;
+        return stays(id) && authority_.current<records::HubInfo>(id) != nullptr;
       }))
     return Fail(
         Error{Errc::kUsage, "cannot revoke the last hub", "first add another hub and start it"});
   return others;
 }
 
-std::vector<std::string> Administration::dependents_of(Instant now, const Id& hub) const {
-  const std::set<Id> others = hubs_independent_of(hub);
+std::vector<std::string> Administration::dependents_of(Instant now,
+                                                       std::span<const Id> revoked) const {
+  const std::set<Id> others = hubs_independent_of(revoked);
   std::vector<std::string> out;
   for (const records::Member& member : registry_.members()) {
-    if (member.id == hub || member.verdict != Verdict::kValid || member.not_after <= wall(now))
+    if (std::ranges::count(revoked, member.id) > 0 || member.verdict != Verdict::kValid ||
+        member.not_after <= wall(now))
       continue;
     if (!others.contains(member.id) && !is_supported(member.membership, others))
       out.push_back(member.name);
@@ -152,8 +159,9 @@ std::vector<std::string> Administration::dependents_of(Instant now, const Id& hu
 // Confirming the nodes first keeps the leases in their certificates valid. Hubs go into records of
 // their own, which are part of their proofs.
 Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hub,
-                                                       bool is_retirement) {
-  const auto remaining = find_remaining_hubs(hub, is_retirement);
+                                                       const RevokeOptions& options) {
+  const bool is_retirement = options.is_retirement;
+  const auto remaining = find_remaining_hubs(hub, is_retirement, options.also_revoked);
   if (!remaining) return Fail(remaining.error());
   const std::set<Id>& others = *remaining;
   std::set<records::Hash> hubs, peers;
@@ -161,9 +169,9 @@ Result<void, Error> Administration::confirm_dependents(Instant now, const Id& hu
   for (const records::Member& member : registry_.members()) {
     const records::Membership& membership = member.membership;
     // Retiring a hub that is revoked already: the admin has checked the nodes that only this hub
-    // vouched for.
+    // vouched for. A hub in good standing may merely have renewed a thief's node.
     const bool is_stranded =
-        is_retirement && member.verdict == Verdict::kUnconfirmed &&
+        is_retirement && !authority_.is_hub(hub) && member.verdict == Verdict::kUnconfirmed &&
         std::ranges::count(registry_.leases_of(membership), hub,
                            [](const auto& lease) { return lease.provenance().issuer; }) > 0;
     const bool is_current =
@@ -237,7 +245,7 @@ Result<Id, Error> Administration::revoke(Instant now, std::string_view peer,
   if (auto checked = check_retirement(*id); !checked && options.is_retirement)
     return Fail(checked.error());
   if (authority_.is_hub(*id) || options.is_retirement) {
-    if (auto confirmed = confirm_dependents(now, *id, options.is_retirement); !confirmed)
+    if (auto confirmed = confirm_dependents(now, *id, options); !confirmed)
       return Fail(confirmed.error());
   }
   const records::RecordPtr earlier = authority_.current<records::Revocation>(*id);

@@ -40,6 +40,8 @@ struct RevokeOptions {
   bool is_unlisted = false;
   // For a hub, even a revoked one: also confirms the nodes that no other hub vouches for.
   bool is_retirement = false;
+  // The other hubs that the same command revokes. Unless it retires them, they vouch for nothing.
+  std::vector<Id> also_revoked{};
 };
 
 struct WgClientOptions {
@@ -97,8 +99,9 @@ class Administration : Component {
   // Returns their Ids in the same order, without duplicates. Does not call check_retirement().
   Result<std::vector<Id>, Error> plan_revocations(Instant now, std::span<const std::string> peers,
                                                   bool is_retirement = false) const;
-  // The names of the nodes that would become unconfirmed if `hub` were revoked, and not retired.
-  std::vector<std::string> dependents_of(Instant now, const Id& hub) const;
+  // The names of the nodes that would become unconfirmed if all of `revoked` were revoked, and not
+  // retired.
+  std::vector<std::string> dependents_of(Instant now, std::span<const Id> revoked) const;
   // Confirms a node whose lease has expired, or for which no hub vouches. It then reconnects
   // without a token. Errors: kUnknownPeer, kRevoked, kNameTaken, and those of bind_hubs().
   Result<Id, Error> readmit(Instant now, std::string_view peer);
@@ -210,12 +213,12 @@ class Administration : Component {
   bool has_renamed_itself(const records::Member& member) const;
   bool is_name_in_use(const std::string& name, const Id& except) const;
   bool is_supported(const records::Membership& membership, const std::set<Id>& hubs) const;
-  std::set<Id> hubs_independent_of(const Id& stolen) const;
+  std::set<Id> hubs_independent_of(std::span<const Id> stolen) const;
   Result<std::set<Id>, Error> find_remaining_hubs(const Id& hub, bool is_retirement,
-                                                  std::span<const Id> also_revoked = {}) const;
+                                                  std::span<const Id> also_revoked) const;
   Result<Id, Error> check_revocation(Instant now, std::string_view peer,
                                      const RevokeOptions& options) const;
-  Result<void, Error> confirm_dependents(Instant now, const Id& hub, bool is_retirement);
+  Result<void, Error> confirm_dependents(Instant now, const Id& hub, const RevokeOptions& options);
   Result<Id, Error> sign_tagging(Instant now, const Id& id, NodeTags current,
                                  const std::map<std::string, std::string>& set,
                                  const std::vector<std::string>& del);

@@ -139,6 +139,55 @@ TEST_F(AdministrationTest, RevokingAHubKeepsItsNodesAndDropsTheThiefs) {
   EXPECT_TRUE(reaches("intruder", "bob"));
 }
 
+// Any two of the three hubs are stolen, and each has enrolled a node with a spent token.
+class StolenHubsTest : public AdministrationTest,
+                       public ::testing::WithParamInterface<std::pair<const char*, const char*>> {};
+
+TEST_P(StolenHubsTest, VouchForNothingAndThePlanIsWhatHappens) {
+  const std::vector<std::string> stolen{GetParam().first, GetParam().second};
+  const std::string token = invite();
+  ASSERT_TRUE(add("bob", token));
+  wait(2s);
+  force_join(stolen[0], token, "one", "one", kSpareAddress, /*names_sponsor=*/false);
+  force_join(stolen[1], token, "two", "two", Address::v4(10, 66, 200, 201),
+             /*names_sponsor=*/false);
+  wait(5s);
+
+  const std::vector<Id> plan = admin().plan_revocations(now(), stolen).value();
+  const std::vector<std::string> preview = admin().dependents_of(now(), plan);
+  EXPECT_EQ(preview, (std::vector<std::string>{"one", "two"}));
+  for (const Id& id : plan) ASSERT_TRUE(admin().revoke(now(), id.text(), {.also_revoked = plan}));
+  std::vector<std::string> lost;
+  for (const records::Member& member : at("admin").registry().members()) {
+    if (member.verdict == records::Verdict::kUnconfirmed) lost.push_back(member.name);
+  }
+  std::ranges::sort(lost);
+  EXPECT_EQ(lost, preview);
+}
+INSTANTIATE_TEST_SUITE_P(Pairs, StolenHubsTest,
+                         ::testing::Values(std::pair("hub", "hub-b"), std::pair("hub-b", "hub"),
+                                           std::pair("hub", "hub-c"), std::pair("hub-c", "hub"),
+                                           std::pair("hub-b", "hub-c"),
+                                           std::pair("hub-c", "hub-b")));
+
+TEST_F(AdministrationTest, RetiringAHubDoesNotConfirmAThiefsNodeThatItHasRenewed) {
+  const std::string token = invite();
+  ASSERT_TRUE(add("bob", token));
+  wait(2s);
+  force_join("hub-b", token, "intruder", "intruder", kSpareAddress, /*names_sponsor=*/false);
+  wait(5s);
+  const auto intruder = [&] { return at("admin").registry().find(id_of("intruder")).value(); };
+  records::Lease renewal = intruder().membership.grant();
+  renewal.sponsor = id_of("hub-b");
+  inject("hub-c", sign(machines_["hub-c"]->identity.identity, renewal));
+  wait(2s);
+  ASSERT_TRUE(admin().revoke(now(), "hub-b"));
+  ASSERT_EQ(intruder().verdict, records::Verdict::kUnconfirmed);
+  ASSERT_TRUE(admin().revoke(now(), "hub-c", {.is_retirement = true}));
+  EXPECT_FALSE(
+      at("admin").authority().confirmation_of(intruder().membership.provenance().enrollment));
+}
+
 TEST_F(AdministrationTest, RenewingAtOneHubAfterAnotherDoesNotLaunderANode) {
   const std::string token = invite();
   ASSERT_TRUE(add("bob", token));
