@@ -71,9 +71,7 @@ void reject_host_bits(const Value& value, std::vector<Problem>& problems) {
 }
 
 acl::NetworkPolicy read_policy(const Value& root, std::vector<Problem>& problems) {
-  check_keys(root, "a policy file", {"id", "allow", "groups", "route", "dns", "test"}, problems);
-  if (const Field* id = root.find("id"); id && id->value.type != ValueType::kString)
-    problems.push_back({id->at, Errc::kConfigValue, "expected the id as a string", ""});
+  check_keys(root, "a policy file", {"allow", "groups", "route", "dns", "test"}, problems);
   reject_host_bits(root, problems);
   acl::NetworkPolicy out{read_policy_rules(root, problems)};
   if (const Field* groups = root.find("groups")) out.groups = read_groups(*groups, problems);
@@ -148,9 +146,16 @@ Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string
 }
 
 std::optional<std::string> policy_file_id(std::string_view text) {
-  const auto root = parse_toml(text);
-  const Field* id = root ? root->find("id") : nullptr;
-  return id ? std::optional(id->value.text) : std::nullopt;
+  constexpr std::string_view kSpace = " \t\r";
+  while (!text.empty()) {
+    std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
+    if (!line.starts_with(kPolicyIdPrefix)) continue;
+    line.remove_prefix(kPolicyIdPrefix.size());
+    return std::string(line.substr(0, line.find_first_of(kSpace)));
+  }
+  return std::nullopt;
 }
 
 std::string policy_toml(const acl::NetworkPolicy& policy) {

@@ -11,7 +11,10 @@ namespace ginnel::config {
 Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path = "-",
                                               const acl::MemberLookup& lookup = {});
 
-// The `id` in a file that load_policy() accepts, which names the policy that it was edited from.
+// Begins the line with the id of the policy that a file was edited from. It is a comment, because
+// 0.4 rejects unknown keys, and differs from the one that 0.4 prints, whose files must still apply.
+inline constexpr std::string_view kPolicyIdPrefix = "# policy-id: ";
+// The id in the first such line.
 std::optional<std::string> policy_file_id(std::string_view text);
 // The id of the policy of a network that has never had one.
 inline constexpr std::string_view kNoPolicyId = "none";

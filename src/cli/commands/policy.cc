@@ -65,8 +65,9 @@ std::string render_policy(const doc::Policy& policy) {
              : "# names are published in " + target + "\n";
   out += warning_lines(policy.warnings, "# ") + stale_export_lines(policy.stale_exports, "# ");
   if (!policy.toml.empty()) {
-    out += "\nid = \"" + (policy.id.empty() ? std::string(config::kNoPolicyId) : policy.id) +
-           "\"  # `policy apply` refuses this file if the policy has changed since\n";
+    out += "\n" + std::string(config::kPolicyIdPrefix) +
+           (policy.id.empty() ? std::string(config::kNoPolicyId) : policy.id) +
+           " (`policy apply` refuses this file if the policy has changed since)\n";
   }
   out += "\n" + policy.toml;
   if (policy.own.empty()) return out;

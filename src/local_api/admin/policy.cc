@@ -158,7 +158,7 @@ Result<void, Error> check_base(const node::Node& node, const doc::PolicyFileRequ
                                            " at " + rfc3339(records::to_wall(current->time))
                                      : "the network now has none";
   return Fail(Error{Errc::kConflict, "the policy has changed since this file was made; " + change,
-                    "repeat your change in the current policy, or delete the file's id to "
+                    "repeat your change in the current policy, or delete the policy-id line to "
                     "overwrite that policy"});
 }
 
