@@ -1,10 +1,15 @@
 // The invariant: a thief who has a hub and members, but no token, cannot make a node that holds the
 // admins' records give a fixed address to another node. No node's address changes on the way.
+#include <gmock/gmock.h>
+
 #include "base/testing/sweep.h"
 #include "node/testing/administered_network.h"
 
 namespace ginnel::node {
 namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
 
 const Address kFixedAddress = Address::v4(10, 66, 200, 7);
 
@@ -136,13 +141,23 @@ TEST_F(FixedAddressTest, InvitationDoesNotTakeTheAddressOfAnEphemeralNode) {
 }
 
 // A hub that is cut off can pick an address just as an admin fixes it.
-TEST_F(FixedAddressTest, NewNodeThatLostTheRaceGetsAnotherAddress) {
+TEST_F(FixedAddressTest, NodeThatLostTheRaceGetsAnotherAddressByJoiningAgain) {
   raise_level();
   const std::string plain = invite(), fixed = invite({.ipv4 = kFixedAddress});
   wait(2s);
   force_join("hub-c", plain, "pc", "pc", kFixedAddress, /*names_sponsor=*/false);
-  ASSERT_TRUE(wire_.run(120s, [&] { return address_of("pc") != kFixedAddress; }));
   ASSERT_TRUE(add("db", fixed));
+  wait(120s);
+  ASSERT_EQ(address_of("pc"), kFixedAddress);
+  for (const HubStatus& hub : at("pc").hub_client().statuses()) {
+    EXPECT_THAT(hub.diagnosis.value().text, HasSubstr("has reserved its address 10.66.200.7"));
+    EXPECT_THAT(hub.diagnosis->hint, HasSubstr("join again"));
+  }
+
+  stop("pc");
+  LocalIdentity pc = machines_["pc"]->identity.clone();
+  pc.chain = join(invite(), pc, "pc").value().chain;
+  launch("pc", std::move(pc));
   wait(30s);
   EXPECT_TRUE(reaches("pc", "db"));
 }
@@ -153,8 +168,6 @@ TEST_F(FixedAddressTest, RemovalUndoesTheReservationOfAStolenAdminKey) {
   join_as("deputy");
   appoint("deputy");
   const Address before = address_of("pc");
-  skip_ahead(20 * 24h);
-  wait(30s);
   ASSERT_TRUE(at("deputy").admin_signer().sign(now(), records::Reservation{{before}}));
   wait(90s);
   ASSERT_FALSE(reaches("pc", "admin"));

@@ -356,14 +356,14 @@ std::optional<Address> LeaseIssuer::allocate_address(Instant now, const Id& id) 
 void LeaseIssuer::renew(Instant now, Session& session, const Membership& presented) {
   if (!is_enabled() || presented.id().is_hub()) return;  // hubs renew their own leases
   records_.merge(presented.list());
-  auto base = choose_base(now, presented);
-  if (base && !authority_.permits(*base)) {
-    // The node is rejected, so replication does not bring it the reason for the change.
+  const auto base = choose_base(now, presented);
+  if (!base) return;
+  if (!authority_.permits(*base)) {
+    // The node is rejected, so replication does not bring it the reason, which it has to report.
     records_.send_frame(session, wire::FrameType::kProof,
                         std::array{authority_.reservation_of(base->grant().ipv4)});
-    base = leave_reserved_address(now, *base);
+    return;
   }
-  if (!base) return;
   if (const auto conflict = trust_.pins().find_conflict(trust_.describe(*base)))
     return resolve_conflict(now, session, *base, conflict->holder);
   if (const auto renewed = extend(now, *base))
@@ -398,21 +398,6 @@ std::vector<Membership> LeaseIssuer::usable_leases(const Membership& presented) 
   std::erase_if(
       out, [&](const Membership& lease) { return authority_.check(lease.provenance()) > worst; });
   return out;
-}
-
-// A hub that was cut off, or a stolen one, has leased a reserved address to the node. Returns this
-// hub's lease with another address, or nullopt if it cannot sign one.
-std::optional<Membership> LeaseIssuer::leave_reserved_address(Instant now, const Membership& base) {
-  auto own = own_lease(base);
-  if (!own || authority_.check(own->provenance()) != Verdict::kValid) own = extend(now, base);
-  if (!own || own->lease->signer != self_.identity_key) return std::nullopt;
-  if (authority_.permits(*own)) return own;
-  const auto address = allocate_address(now, base.id());
-  if (!address) return std::nullopt;
-  records::Lease lease = own->grant();
-  lease.ipv4 = *address;
-  own = sign(now, lease);
-  return own && pin(now, *own) ? own : std::nullopt;
 }
 
 // A node whose lease has expired, such as a laptop that was lost for months, needs an admin.

@@ -124,8 +124,6 @@ class LeaseIssuer : Component {
   std::optional<records::Membership> choose_base(Instant now,
                                                  const records::Membership& presented) const;
   std::vector<records::Membership> usable_leases(const records::Membership& presented) const;
-  std::optional<records::Membership> leave_reserved_address(Instant now,
-                                                            const records::Membership& base);
   bool is_renewable(Instant now, const records::Membership& lease) const;
   std::optional<records::Membership> extend(Instant now, const records::Membership& base);
   Renewal classify_renewal(Instant now, const records::Membership& base,

@@ -17,12 +17,6 @@ constexpr Nanoseconds kConflictMemory = 14 * 24h;
 // How long after its enrollment an ephemeral node lets its hub remove a suffix.
 constexpr Nanoseconds kSuffixRemovalWindow = 10min;
 
-// A stolen hub could have signed any contestable_until, so the token's expiry bounds it.
-bool can_lose_conflict(const records::Membership& own, Wall wall) {
-  return wall < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
-                    kConflictMemory;
-}
-
 }  // namespace
 
 // --- Renewal
@@ -82,22 +76,17 @@ bool CertificateManager::proves_conflict(Instant now, const records::Membership&
       !authority.verify_signatures(*rival) || !is_acceptable(now, *rival))
     return false;
   const records::Certificate own = current();
-  const bool is_concurrent =
-      rival->lease->signer != offer.lease->signer && can_lose_conflict(own, wall(now));
+  // A stolen hub could have signed any contestable_until, so the token's expiry bounds it.
+  const bool is_recent =
+      wall(now) < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
+                      kConflictMemory;
+  const bool is_concurrent = rival->lease->signer != offer.lease->signer && is_recent;
   const bool may_rename = (is_concurrent || self_.is_ephemeral) && offer.grant().has_suffix &&
                           authority.name_of(*rival) == self_.name;
   const bool may_renumber = is_concurrent && rival->grant().ipv4 == own.grant().ipv4 &&
                             config_.overlay_v4.contains(offer.grant().ipv4);
   return (may_rename || offer.grant().has_suffix == own.grant().has_suffix) &&
          (may_renumber || offer.grant().ipv4 == own.grant().ipv4);
-}
-
-// An admin's reservation takes the place of a rival's lease. An established node does not move, or
-// the thief of an admin key could renumber the network in a way that the key's removal cannot undo.
-bool CertificateManager::must_leave_address(Instant now, const records::Membership& offer) const {
-  const records::Certificate own = current();
-  return !trust_.authority().permits(own) && can_lose_conflict(own, wall(now)) &&
-         offer.has_suffix() == own.has_suffix() && config_.overlay_v4.contains(offer.grant().ipv4);
 }
 
 void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes body) {
@@ -122,8 +111,7 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
   } else if (regains_name) {
     reissue(now, *offer);
     out_.notice(Notice::Level::kInfo, {}, "this node is now " + self_.name);
-  } else if (must_leave_address(now, *offer) ||
-             proves_conflict(
+  } else if (proves_conflict(
                  now, *offer,
                  records::Membership::from(std::span(list).subspan(offer->list().size())))) {
     reissue(now, *offer);

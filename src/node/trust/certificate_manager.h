@@ -54,7 +54,6 @@ class CertificateManager : Component {
   bool is_acceptable(Instant now, const records::Membership& membership) const;
   bool proves_conflict(Instant now, const records::Membership& offer,
                        const std::optional<records::Membership>& rival) const;
-  bool must_leave_address(Instant now, const records::Membership& offer) const;
   Wall renewal_time(Instant now) const;
   void renew(Instant now);
   void lease_to_self(Instant now, const Address& ipv4);

@@ -56,6 +56,14 @@ HubSymptoms HubClient::collect_symptoms(const Session& hub) const {
 
 std::optional<Error> HubClient::diagnose(const Session& hub) const {
   if (hub.is_to_online_hub()) return std::nullopt;
+  // The usual remedy for a taken address, to rename or revoke a node, would not help here.
+  if (hub.hub.rejection == wire::RejectCode::kAddressTaken && !config_.hub &&
+      !trust_.authority().permits(self_.provenance, self_.claim())) {
+    return Error{Errc::kNameClash,
+                 "the hubs reject this node because an admin has reserved its address " +
+                     self_.ipv4()->text() + " for another node",
+                 "stop this node, and join again with a new token; it then gets another address"};
+  }
   return diagnose_hub(collect_symptoms(hub));
 }
 
