@@ -196,9 +196,43 @@ TEST_F(FixedAddressTest, NodeDoesNotLoseItByJoiningAgain) {
   remove_admin("admin", "deputy", {});
   wait(3s);
   LocalIdentity& db = machines_["db"]->identity;
-  EXPECT_FALSE(join(invite(), db, "db"));
+  EXPECT_THAT(join(invite(), db, "db").error().text, HasSubstr("a token with that address"));
   const auto joined = join(invite({.ipv4 = kFixedAddress}), db, "db");
   ASSERT_TRUE(joined) << joined.error().text;
+}
+
+TEST_F(FixedAddressTest, RefusalsAdviseToReadmitAnExpiredOrUnconfirmedHolder) {
+  raise_level();
+  const auto follow_advice = [&](const std::string& name, const Address& address) {
+    stop(name);
+    LocalIdentity& identity = machines_[name]->identity;
+    const Rejection refusal = join(invite({.tags = {{"role", "db"}}}), identity, name).error();
+    wire_.remove(Address::v4(198, 51, 100, 99));
+    EXPECT_THAT(refusal.text, HasSubstr("readmit"));
+    EXPECT_THAT(refusal.text, Not(HasSubstr("a token with")));
+    EXPECT_THAT(admin().invite(now(), {.ipv4 = address}).error().text, HasSubstr("readmitted"));
+    ASSERT_TRUE(admin().readmit(now(), name));
+    wait(3s);
+    restart(name);
+    wait(90s);
+    EXPECT_TRUE(reaches(name, "admin"));
+    EXPECT_EQ(address_of(name), address);
+  };
+  join_as("expired", {.ipv4 = kFixedAddress});
+  stop("expired");
+  const Address other = Address::v4(10, 66, 200, 8);
+  const std::string token = invite({.ipv4 = other});
+  for (int i = 0; i < 3; ++i) {
+    skip_ahead(35 * 24h);
+    wait(70s);
+  }
+  follow_advice("expired", kFixedAddress);
+
+  force_join("hub-b", token, "unconfirmed", "unconfirmed", other, /*names_sponsor=*/false);
+  wait(5s);
+  ASSERT_TRUE(admin().revoke(now(), "hub-b"));
+  wait(5s);
+  follow_advice("unconfirmed", other);
 }
 
 class FixedAddressSweep : public FixedAddressTest, public ::testing::WithParamInterface<int> {};

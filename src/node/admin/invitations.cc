@@ -145,7 +145,14 @@ Result<void, Error> Administration::check_address(Instant now, const InviteOptio
   if (use.state == AddressUse::kPromised)
     return fail(address.text() + " is reserved for " + use.holder,
                 hints::kChangeAddressOrCancelToken);
-  return fail(address.text() + " belongs to " + use.holder, hints::kChangeAddressOrReplace);
+  const bool has_lapsed =
+      std::ranges::any_of(registry_.find_name(use.holder), [&](const records::Member& member) {
+        return member.membership.grant().ipv4 == address &&
+               (member.verdict == records::Verdict::kUnconfirmed ||
+                (member.verdict == records::Verdict::kValid && member.not_after <= wall(now)));
+      });
+  const std::string note = has_lapsed ? ", which needs no token if it is readmitted" : "";
+  return fail(address.text() + " belongs to " + use.holder + note, hints::kChangeAddressOrReplace);
 }
 
 Result<std::string, Error> Administration::invite(Instant now, const InviteOptions& options) {

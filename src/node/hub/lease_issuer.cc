@@ -331,10 +331,14 @@ Result<Address, Rejection> LeaseIssuer::choose_address(
     const bool is_reserved = authority_.reservation_of(inherited) != nullptr;
     if (!is_reserved && is_available(inherited)) return inherited;
     // This token cannot assign the address, and the node must not lose it unnoticed.
-    if (is_reserved && former->membership.terms().ipv4 && is_available(inherited))
-      return refusal(RejectCode::kNotAllowed,
-                     "an admin has fixed this node's address " + inherited.text() +
-                         ", so it must be readmitted, or use a token with that address");
+    if (is_reserved && former->membership.terms().ipv4 && is_available(inherited)) {
+      const std::string reason = "an admin has fixed this node's address " + inherited.text();
+      // A node cannot be readmitted once its invitation is void, and until then no other token
+      // can be created for its address.
+      if (former->verdict == Verdict::kAdminRemoved)
+        return refusal(RejectCode::kNotAllowed, reason + ", so it needs a token with that address");
+      return refusal(RejectCode::kUnconfirmed, reason + ", so it must be readmitted");
+    }
   }
   if (const auto address = allocate_address(now, request.id)) return *address;
   return refusal(RejectCode::kInternal, "no free address in " + config_.overlay_v4.text() +
