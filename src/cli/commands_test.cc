@@ -465,6 +465,12 @@ TEST_F(CommandTest, PingCountIsBoundedWithoutTerminal) {
             "POST /v1/ping {\"peer\":\"bob\",\"interval\":1.0,\"until_direct\":false}\n");
 }
 
+TEST_F(CommandTest, RaiseNamesTheAddressesThatItSkips) {
+  respond_with(R"({"v":1,"level":3,"newest":3,"skipped":[{"address":"10.66.0.7","holder":"pc"}]})");
+  EXPECT_THAT(ginnel({"level", "--raise"}).out,
+              HasSubstr("10.66.0.7 is not reserved, because a hub has leased it to pc\n"));
+}
+
 TEST_F(CommandTest, RevokesOneNodeAtATimeThroughADaemonOfThePreviousRelease) {
   serve([this](const local_api::Request& r, const local_api::Responder& responder) {
     if (r.target != "/v1/revoke")

@@ -40,6 +40,11 @@ std::string render_level(const doc::NetworkLevel& status) {
                  : "; this release supports level " + std::to_string(status.newest) + "\n");
   if (!is_newest && status.nodes && status.nodes->empty())
     out += "every node is ready; `ginnel level --raise` finishes the upgrade and ends rollback\n";
+  for (const doc::SkippedAddress& skipped : status.skipped)
+    out += "warning: the fixed address " + skipped.address +
+           " is not reserved, because a hub has leased it to " + skipped.holder + "\n";
+  if (!status.skipped.empty())
+    out += "If you do not recognize such a node, revoke it and repeat this command.\n";
   return out + render_bound_hubs(status) + render_unready(status);
 }
 

@@ -52,6 +52,8 @@ Result<doc::NetworkLevel, Error> raise_level(node::Node& node,
               hints::kUpgradeOrForce});
   if (auto done = node.admin().raise_level(io::now()); !done) return Fail(done.error());
   out->level = node.authority().level();
+  for (const auto& [address, holder] : node.admin().unreserved_addresses(io::now()))
+    out->skipped.push_back({address.text(), holder});
   return out;
 }
 

@@ -19,13 +19,21 @@ struct BoundHub {
   GINNEL_FIELDS(name, address, id)
 };
 
+// A fixed address that is not reserved, because a hub has leased it to another peer.
+struct SkippedAddress {
+  std::string address;
+  std::string holder;
+  GINNEL_FIELDS(address, holder)
+};
+
 struct NetworkLevel {
   std::uint32_t level = 0;
   std::uint32_t newest = 0;
   // Those that are not known to be ready for `newest`. Only hubs and admins can tell.
   std::optional<std::vector<UnreadyNode>> nodes;
-  std::vector<BoundHub> hubs;  // whose names and addresses a raise signs
-  GINNEL_FIELDS(level, newest, (nodes, omit_null), (hubs, omit_empty))
+  std::vector<BoundHub> hubs;           // whose names and addresses a raise signs
+  std::vector<SkippedAddress> skipped;  // only after a raise
+  GINNEL_FIELDS(level, newest, (nodes, omit_null), (hubs, omit_empty), (skipped, omit_empty))
 };
 
 struct RaiseLevelRequest {

@@ -91,6 +91,9 @@ class Administration : Component {
   // Reserves the addresses that invitations fix and that no reservation lists yet, as after a
   // raise, a concurrent invitation or the removal of a key. Does nothing below level 3.
   Result<void, Error> reserve_addresses(Instant now);
+  // The fixed addresses that no reservation lists. If one comes with a name, a hub has leased it to
+  // that peer, and reserve_addresses() leaves it out.
+  std::map<Address, std::string> unreserved_addresses(Instant now) const;
 
   // --- Members (administration.cc). Each returns the Id of the node or WireGuard client.
   // Errors: kUnknownPeer, kUsage (this node itself, or the last hub).
@@ -226,7 +229,6 @@ class Administration : Component {
                                       records::Invitation& terms) const;
   Result<void, Error> check_address(Instant now, const InviteOptions& options) const;
   std::optional<records::Member> find_leaseholder(Instant now, const Address& address) const;
-  bool needs_reservation(Instant now, const records::Record& invitation) const;
   std::vector<wire::TokenHub> token_hubs() const;
 
   Service<NameResolver> names_;

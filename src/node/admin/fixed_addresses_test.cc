@@ -130,6 +130,10 @@ TEST_F(FixedAddressTest, RaiseSparesANodeThatWasLeasedTheAddressOfAnUnusedToken)
   wait(70s);
   EXPECT_EQ(address_of("pc"), kFixedAddress);
   EXPECT_TRUE(reaches("pc", "admin"));
+  EXPECT_EQ(admin().unreserved_addresses(now()),
+            (std::map<Address, std::string>{{kFixedAddress, "pc"}}));
+  ASSERT_TRUE(admin().revoke(now(), "pc") && admin().raise_level(now()));
+  EXPECT_TRUE(at("admin").authority().reservation_of(kFixedAddress));
 }
 
 TEST_F(FixedAddressTest, InvitationDoesNotTakeTheAddressOfAnEphemeralNode) {

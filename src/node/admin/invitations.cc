@@ -86,29 +86,33 @@ std::optional<records::Member> Administration::find_leaseholder(Instant now,
 
 // Hubs give the address of a permanent member to nobody else, so another lease for it is a thief's
 // or has lost a race. Any other address may have passed to an honest node, which must keep it.
-bool Administration::needs_reservation(Instant now, const records::Record& invitation) const {
-  const auto& terms = invitation.as<records::Invitation>();
-  if (!terms.ipv4 || terms.role == Role::kHub || authority_.reservation_of(*terms.ipv4))
-    return false;
-  bool is_in_use = registry_.is_open(invitation, wall(now));
-  for (const records::RecordPtr& lease : authority_.set().leases_under(invitation.hash)) {
-    const auto member =
-        registry_.find(authority_.peer_id(lease->as<records::Lease>().enrollment.identity));
-    // The node may have enrolled again, with a token that leaves its address open.
-    if (!member || member->membership.invitation->hash != invitation.hash) continue;
-    if (member->verdict == records::Verdict::kValid && !terms.is_ephemeral) return true;
-    is_in_use |= member->verdict <= records::Verdict::kUnconfirmed;
+std::map<Address, std::string> Administration::unreserved_addresses(Instant now) const {
+  std::map<Address, std::string> out;
+  for (const records::RecordPtr& invitation : authority_.all<records::Invitation>()) {
+    const auto& terms = invitation->as<records::Invitation>();
+    if (!terms.ipv4 || terms.role == Role::kHub || authority_.reservation_of(*terms.ipv4)) continue;
+    bool is_in_use = registry_.is_open(*invitation, wall(now));
+    for (const records::RecordPtr& lease : authority_.set().leases_under(invitation->hash)) {
+      const auto member =
+          registry_.find(authority_.peer_id(lease->as<records::Lease>().enrollment.identity));
+      // The node may have enrolled again, with a token that leaves its address open.
+      if (!member || member->membership.invitation->hash != invitation->hash) continue;
+      if (member->verdict == records::Verdict::kValid && !terms.is_ephemeral) out[*terms.ipv4] = "";
+      is_in_use |= member->verdict <= records::Verdict::kUnconfirmed;
+    }
+    if (!is_in_use || out.contains(*terms.ipv4)) continue;
+    const auto holder = find_leaseholder(now, *terms.ipv4);
+    out[*terms.ipv4] = holder ? holder->name : "";
   }
-  return is_in_use && !find_leaseholder(now, *terms.ipv4);
+  return out;
 }
 
 Result<void, Error> Administration::reserve_addresses(Instant now) {
   if (auto allowed = signer_.check("reserve addresses"); !allowed) return allowed;
   if (!authority_.has_reservations()) return {};
   std::set<Address> missing;
-  for (const records::RecordPtr& invitation : authority_.all<records::Invitation>()) {
-    if (needs_reservation(now, *invitation))
-      missing.insert(*invitation->as<records::Invitation>().ipv4);
+  for (const auto& [address, holder] : unreserved_addresses(now)) {
+    if (holder.empty()) missing.insert(address);
   }
   while (!missing.empty()) {
     records::Reservation part;
