@@ -13,7 +13,7 @@ namespace ginnel::node {
 namespace {
 
 bool is_valid_row(const std::string& name, ConstBytes value) {
-  if (name.starts_with(kPinRowPrefix)) return records::decode<Pins::Entry>(value).has_value();
+  if (name.starts_with(kPinRowPrefix)) return Pins::parse_row(value).has_value();
   if (name.starts_with(kHandshakeRowPrefix)) return HandshakeHistory().read(value);
   if (name == "election") return raft::HardState::read(value).has_value();
   if (name == "master") return raft::parse_quorum_certificate(value).has_value();

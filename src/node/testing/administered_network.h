@@ -147,6 +147,8 @@ class AdministeredNetwork : public NodeTest {
     const Machine old = machines_.at(name);
     wait(1ms);
     StoredRecords disk = backup.value_or(old->disk);
+    EXPECT_EQ(remove_invalid_records(disk), std::vector<std::string>())
+        << "as a daemon's start does";
     if (disk.contains("certificate")) old->identity.chain = disk["certificate"];
     wire_.remove(old->host->endpoint.address);
     machines_[name] = start(old->config, old->identity.clone(), old->host->endpoint, ++epoch_,

@@ -8,15 +8,15 @@ namespace {
 // Follows the entry in its row if Provenance::is_address_bound is set.
 constexpr std::byte kAddressBoundMark{1};
 
-std::optional<Pins::Entry> decode_pin(ConstBytes row) {
-  auto entry = records::decode<Pins::Entry>(row);
+}  // namespace
+
+std::optional<Pins::Entry> Pins::parse_row(ConstBytes row) {
+  auto entry = records::decode<Entry>(row);
   if (entry || row.empty() || row.back() != kAddressBoundMark) return entry;
-  entry = records::decode<Pins::Entry>(row.first(row.size() - 1));
+  entry = records::decode<Entry>(row.first(row.size() - 1));
   if (entry) entry->provenance.is_address_bound = true;
   return entry;
 }
-
-}  // namespace
 
 std::optional<PinConflict> Pins::find_conflict(const PeerRecord& record) const {
   if (const auto holder = holder_of_name(record.name); holder && *holder != record.id)
@@ -118,7 +118,7 @@ Pins::Rows Pins::take_unsaved() {
 void Pins::load(const Rows& rows) {
   const auto is_pinned = [&](const Address& address) { return addresses_.contains(address); };
   for (const auto& [name, bytes] : rows) {
-    auto entry = decode_pin(bytes);
+    auto entry = parse_row(bytes);
     if (!entry || contains(entry->provenance.id)) continue;
     const Id id = entry->provenance.id;
     if (holder_of_name(entry->name) || std::ranges::any_of(entry->addresses, is_pinned)) {

@@ -74,6 +74,8 @@ class Pins {
   Rows take_unsaved();
   // Ignores corrupt rows. Of two conflicting ones, which a restore can leave, the first stays.
   void load(const Rows& rows);
+  // Returns nothing if the row is corrupt.
+  static std::optional<Entry> parse_row(ConstBytes row);
 
  private:
   void put(Entry entry);
