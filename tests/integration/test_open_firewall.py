@@ -229,6 +229,17 @@ def test_exit_node_and_address_translation(lab):
     assert not any(can_connect(laptop, address, 8080) for address in published)
 
 
+def test_rules_of_any_prefix_length_are_removed(lab):
+    """They are deleted by the text that iptables prints for them."""
+    hub = lab.hub
+    reject_tunnel(hub)
+    for subnet in ("10.11.0.3/32", "10.12.0.2/31", "10.13.0.0/17", "fd11::3/128", "fd12::/63"):
+        hub.cli("route", "add", subnet)
+        wait_for(f"{subnet} is open", lambda subnet=subnet: any(f"-d {subnet}" in rule for rule in rules(hub)))
+    hub.stop()
+    assert not rules(hub)
+
+
 def make_upgraded(node):
     with contextlib.closing(sqlite3.connect(f"{node.dir}/state/state.db")) as database, database:
         assert database.execute("DELETE FROM records WHERE name = 'open-firewall'").rowcount == 1

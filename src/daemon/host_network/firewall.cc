@@ -732,10 +732,13 @@ std::vector<Opening> Firewall::openings(const std::string& device) const {
     const auto is_inside = [&](const Address& address) {
       return covers(range, Prefix::host(address));
     };
-    if (std::ranges::none_of(host.addresses, is_inside) &&
-        std::ranges::none_of(own, is_inside, &Prefix::address))
-      forward(
-          fmt::format("-i {} -m conntrack --ctstate DNAT --ctorigdst {}", device, range.text()));
+    if (std::ranges::any_of(host.addresses, is_inside) ||
+        std::ranges::any_of(own, is_inside, &Prefix::address))
+      continue;
+    // iptables lists this match without "/32", and then cannot find the rule to delete it.
+    const bool is_host = range == Prefix::host(range.address);
+    forward(fmt::format("-i {} -m conntrack --ctstate DNAT --ctorigdst {}", device,
+                        is_host ? range.address.text() : range.text()));
   }
   return out;
 }
