@@ -418,7 +418,9 @@ void NetworkPlanner::ping_diverted_routers() {
   std::set<Id> routers;
   for (auto& [diversion, ids] : find_diversions(engine_.node(), firewall_)) routers.merge(ids);
   const Instant now = io::now();
-  if (routers.empty() || diverted_routes(engine_.node(), firewall_).empty())
+  const bool has_moved =
+      std::exchange(known_addresses_, firewall_.host.addresses) != firewall_.host.addresses;
+  if (has_moved || routers.empty() || diverted_routes(engine_.node(), firewall_).empty())
     diverted_since_.reset();
   else if (!diverted_since_)
     diverted_since_ = now;

@@ -104,6 +104,7 @@ class NetworkPlanner {
   std::set<Address> dns_addresses_;
   std::set<Endpoint> served_ports_;
   const bool opens_firewall_by_default_;
+  decltype(HostLayout::addresses) known_addresses_;  // of the host, at the previous pass
   std::optional<Instant> router_pinged_at_;
   std::optional<Instant> diverted_since_;   // while a route is diverted outside its own LAN
   Ranges installed_;                        // in both the latest report and the current pass
