@@ -52,8 +52,8 @@ TEST(ApiTable, EnrollRoleHasOnlyItsOwnCallsAndSharesThemOnlyWithAdmins) {
 TEST(ApiTable, AdminCallsAreLoggedExceptForReadsAndStorePages) {
   for (const ApiRouter::Route& route : ApiRouter::table()) {
     if (route.role != ApiRole::kAdmin) continue;
-    const bool is_exempt =
-        route.method == "GET" || route.path == "/v1/log" || route.path == "/v1/kv/transfer";
+    const bool is_read = route.method == "GET" || route.path == "/v1/revoke/plan";
+    const bool is_exempt = is_read || route.path == "/v1/log" || route.path == "/v1/kv/transfer";
     EXPECT_EQ(route.audit == ApiRouter::Audit::kUnlogged, is_exempt) << route.path;
   }
 }
