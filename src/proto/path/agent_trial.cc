@@ -28,10 +28,9 @@ constexpr double kSteadyRatio = 0.9;
 // Congestion control soon stays below a policer's rate, so its losses are remembered.
 constexpr double kPolicerLoss = 0.05;
 constexpr Nanoseconds kPolicerMemory = 60s;
-// A full or lossy link looks policed between the queues that congestion control builds on it.
-constexpr Nanoseconds kQueueMemory = 6s;
 // Voice and interactive traffic stay below this rate, and would suffer from TCP's ordering.
 constexpr double kTcpTrialRateMin = 32'000;
+constexpr Nanoseconds kTcpTrialCalmTime = 6s;
 
 }  // namespace
 
@@ -94,7 +93,7 @@ void PathAgent::detect_policer(Instant now, Nanoseconds rtt) {
     // one.
     const bool was_mistaken = rtt == low || (is_loaded && had_queue);
     if (was_mistaken) seen.policed_at.reset();
-  } else if (is_lossy && seen.queued_at <= now - kQueueMemory) {
+  } else if (is_lossy && !had_queue) {
     seen.policed_at = now;
   }
 }
@@ -179,6 +178,11 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   }
   if (tries_port) return request_trial(*selected_, fresh_port);
   if (reason != TrialReason::kThrottled || rate < kTcpTrialRateMin) return;
+  // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
+  // control builds on it.
+  if (!share_.has_node_collapsed(meter_.latest_delivered()) &&
+      observations_.queued_at > now - kTcpTrialCalmTime)
+    return;
   constexpr auto kGoal = TrialPlan::Goal::kTcp;
   if (tcp_backoff_.is_due(now, false) && affords_trial(config_.measurement_budget, kGoal))
     request_trial(*active_, {.goal = kGoal});
