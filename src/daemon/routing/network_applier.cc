@@ -21,12 +21,13 @@ NetworkApplier::Report NetworkApplier::apply(Desired desired) {
   const runtime::HostNetwork& network = desired.network;
   if (firewall.recovery.needs_time) firewall.recovery.names.merge(read_time_servers());
   // Every DNS server has a UDP socket, and listing the TCP sockets of a busy host is slow.
-  for (const Address& address : firewall.dns_addresses) {
-    if (!desired.serves_guests) break;
-    if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
-      out.foreign_resolvers.insert(address);
-    } else {
-      firewall.guest_resolvers.insert(Prefix::host(address));
+  if (desired.serves_guests) {
+    for (const Address& address : firewall.dns_addresses) {
+      if (io::is_port_bound(io::Transport::kUdp, {address, kDnsPort})) {
+        out.foreign_resolvers.insert(address);
+      } else {
+        firewall.guest_resolvers.insert(Prefix::host(address));
+      }
     }
   }
 

@@ -420,14 +420,17 @@ void NetworkPlanner::ping_diverted_routers() {
   const Instant now = io::now();
   const bool has_moved =
       std::exchange(known_addresses_, firewall_.host.addresses) != firewall_.host.addresses;
-  if (has_moved || routers.empty() || diverted_routes(engine_.node(), firewall_).empty())
+  if (routers.empty()) {
+    diverted_since_.reset();
+    router_pinged_at_.reset();
+    return;
+  }
+  if (has_moved || diverted_routes(engine_.node(), firewall_).empty())
     diverted_since_.reset();
   else if (!diverted_since_)
     diverted_since_ = now;
   const Nanoseconds age = now - diverted_since_.value_or(now);
-  if (routers.empty()) router_pinged_at_.reset();
-  if (routers.empty() || router_pinged_at_ > now - std::clamp(age / 4, kSpacingMin, kSpacingMax))
-    return;
+  if (router_pinged_at_ > now - std::clamp(age / 4, kSpacingMin, kSpacingMax)) return;
   router_pinged_at_ = now;
   for (const Id& router : routers)
     (void)engine_.node().pings().send(now, router.text(), node::kRouterProbeId, 0, 0);
