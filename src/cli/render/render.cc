@@ -500,9 +500,9 @@ std::string render_stale_export(const doc::StaleExport& client) {
   if (client.mtu) changes.push_back("set MTU = " + std::to_string(*client.mtu));
   if (!client.endpoint.empty()) tunnel.push_back("set Endpoint = " + client.endpoint);
   if (!client.public_key.empty()) tunnel.push_back("set PublicKey = " + client.public_key);
-  const auto line = [&](const char* verb, const std::vector<std::string>& list) {
+  const auto line = [&](const char* need, const std::vector<std::string>& list) {
     if (list.empty()) return std::string();
-    return printable(client.name + verb + " a new export to " + join_text(list, " and to ") +
+    return printable(client.name + need + " a new export to " + join_text(list, " and to ") +
                      ": ginnel wg export " + client.name + " --keep-key") +
            "\n";
   };
