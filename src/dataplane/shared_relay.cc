@@ -17,6 +17,8 @@ void SharedRelay::apply(const RelayChange& change) {
     case RelayChange::Kind::kMove:
       return void(table_->set_endpoint(client.index, client.path, client.to));
     case RelayChange::Kind::kRemove: return table_->remove(client.index);
+    case RelayChange::Kind::kStandby:
+      return table_->set_standby(client.index, client.to, change.until);
     case RelayChange::Kind::kRate: return table_->set_rate(change.rate);
   }
 }

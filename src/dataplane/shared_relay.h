@@ -1,7 +1,7 @@
 // The relay table that all receive threads share, so that its rate limit applies to their total.
 //
-// Thread-safe. The lock covers one header rewrite and no system call. Allocates only in the
-// constructor.
+// Thread-safe. The lock covers one header rewrite and no system call. Forwarding never
+// allocates.
 #pragma once
 #include <mutex>
 #include <optional>
@@ -12,10 +12,11 @@ namespace ginnel::dataplane {
 
 // A change that the control thread makes to the relay table.
 struct RelayChange {
-  enum class Kind : std::uint8_t { kAdd, kMove, kRemove, kRate };
+  enum class Kind : std::uint8_t { kAdd, kMove, kRemove, kRate, kStandby };
   Kind kind = Kind::kAdd;
-  relay::Registration attachment;  // kMove: index, path, to; kRemove: index
+  relay::Registration attachment;  // kMove: index, path, to; kRemove: index; kStandby: index, to
   std::uint64_t rate = 0;          // kRate: aggregate bytes per second
+  Instant until{};                 // kStandby
 };
 
 class SharedRelay {

@@ -39,7 +39,12 @@ bool RelayTable::set_endpoint(Index index, PathId path, const Endpoint& to) {
   return true;
 }
 
+void RelayTable::set_standby(Index index, const Endpoint& to, Instant until) {
+  if (find(index) != nullptr) standbys_[index] = {to, until};
+}
+
 void RelayTable::remove(Index index) {
+  standbys_.erase(index);
   if (Slot* const slot = find(index)) *slot = {};
 }
 
@@ -82,9 +87,16 @@ Result<Transmit, Drop> RelayTable::forward(Instant now, Bytes packet) {
   if (destination == nullptr) return Fail(Drop::kUnknownDestination);
   if (is_signaling_only_ && !consume_signaling_quota(now, *header, packet.size()))
     return Fail(Drop::kOverQuota);
+  Transmit out{.path = destination->path, .to = destination->to, .size = packet.size()};
+  if (header->is_to_standby) {
+    const auto standby = standbys_.find(header->destination);
+    if (standby == standbys_.end() || now >= standby->second.until)
+      return Fail(Drop::kUnknownDestination);
+    out.path = kSocket;
+    out.to = standby->second.to;
+  }
   write_header({header->source, kHopsFromHub, header->destination, 0}, destination->key, packet);
-
-  return Transmit{.path = destination->path, .to = destination->to, .size = packet.size()};
+  return out;
 }
 
 }  // namespace ginnel::relay

@@ -5,9 +5,10 @@
 // slot. A packet is forwarded only if its tag is valid, only to another slot, and never if it bears
 // the hop count of one that has been relayed. Only packets with a valid tag count against a quota.
 //
-// Not thread-safe. Allocates only in the constructor.
+// Not thread-safe. Allocates only in the constructor and in set_standby().
 #pragma once
 #include <array>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -48,6 +49,9 @@ class RelayTable {
   void add(const Registration& registration);
   // Call only for an authenticated source. Returns false for an unknown index.
   bool set_endpoint(Index index, PathId path, const Endpoint& to);
+  // Sets the UDP endpoint for packets with Header::is_to_standby, which are dropped after `until`.
+  // Call only for a validated address. Ignores an unknown index.
+  void set_standby(Index index, const Endpoint& to, Instant until);
   void remove(Index index);
   void set_rate(std::uint64_t bytes_per_second);
 
@@ -66,6 +70,10 @@ class RelayTable {
     FairRateAllocator::Sender rate;
     Instant signaling_full_at;  // the token bucket of the pairs that hash to this slot
   };
+  struct Standby {
+    Endpoint to;
+    Instant until;
+  };
   Slot* find(Index index);
   // Checks the hop count, source, tag and quota.
   Result<void, Drop> admit(Instant now, ConstBytes packet, const Header& header);
@@ -75,7 +83,8 @@ class RelayTable {
   FairSharePolicer policer_;
   FairRateAllocator rate_;
   std::optional<RateUpdate> rate_update_;
-  std::vector<Slot> slots_;  // power-of-two size
+  std::vector<Slot> slots_;            // power-of-two size
+  std::map<Index, Standby> standbys_;  // few nodes have one
 };
 
 }  // namespace ginnel::relay

@@ -66,6 +66,25 @@ TEST_F(RelayTableTest, ForwardsAndRetags) {
   EXPECT_EQ(opened->source, kAlice);
 }
 
+TEST_F(RelayTableTest, ForwardsToAStandbyOnlyWhileItIsRegistered) {
+  const Endpoint standby{Address::v4(198, 51, 100, 8), 9};
+  const ByteVector copy = packet({kAlice, kHopsFromNode, kBob, 0, true}, kAliceKey);
+  expect_drop(copy, Drop::kUnknownDestination);
+  table_.set_standby(kBob, standby, kNow);
+  expect_drop(copy, Drop::kUnknownDestination);
+
+  table_.set_standby(kBob, standby, kNow + 1s);
+  ByteVector bytes = copy;
+  EXPECT_EQ(table_.forward(kNow, bytes)->to, standby);
+  EXPECT_FALSE(parse_header(bytes)->is_to_standby);
+  bytes = alice_to_bob();
+  EXPECT_EQ(table_.forward(kNow, bytes)->to, kBobEndpoint);
+
+  table_.remove(kBob);
+  table_.add({kBob, kBobKey, kSocket, kBobEndpoint});
+  expect_drop(copy, Drop::kUnknownDestination);
+}
+
 TEST_F(RelayTableTest, DropsMalformedPackets) {
   ByteVector bytes = alice_to_bob();
   bytes.resize(kHeaderBytes);

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::size_t kTagOffset = 8;
 constexpr std::uint8_t kHopsMask = 3;
+constexpr std::uint8_t kToStandby = 4;
 
 }  // namespace
 
@@ -24,8 +25,9 @@ Result<Header, Drop> parse_header(ConstBytes packet) {
   const std::uint8_t flags = r.u8();
   header.destination = Index(r.u24le());
   header.tag = r.u64le();
-  if (type != kType || (flags & ~kHopsMask) != 0) return Fail(Drop::kBadType);
-  header.hops = flags;
+  if (type != kType || (flags & ~(kHopsMask | kToStandby)) != 0) return Fail(Drop::kBadType);
+  header.hops = flags & kHopsMask;
+  header.is_to_standby = (flags & kToStandby) != 0;
   return header;
 }
 
@@ -44,7 +46,9 @@ void write_header(const Header& header, const crypto::SipKey& key, Bytes packet)
   GINNEL_ASSERT(packet.size() > kHeaderBytes);
   GINNEL_ASSERT(header.hops <= kHopsMask);
   Writer w(packet);
-  w.u8(kType).u24le(header.source.value()).u8(header.hops).u24le(header.destination.value());
+  const auto flags =
+      static_cast<std::uint8_t>(header.hops | (header.is_to_standby ? kToStandby : 0));
+  w.u8(kType).u24le(header.source.value()).u8(flags).u24le(header.destination.value());
   w.u64le(compute_tag(packet, key));
 }
 

@@ -44,6 +44,7 @@ struct Header {
   std::uint8_t hops = kHopsFromNode;
   Index destination;
   std::uint64_t tag = 0;
+  bool is_to_standby = false;  // for the destination's standby uplink; only toward the relay
   friend bool operator==(const Header&, const Header&) = default;
 };
 

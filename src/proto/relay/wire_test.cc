@@ -63,7 +63,7 @@ TEST(RelayWire, RejectsTruncation) {
 
 TEST(RelayWire, RejectsReservedBitsAndWrongType) {
   ByteVector packet = forwarded(4);
-  packet[4] |= std::byte{4};
+  packet[4] |= std::byte{8};
   EXPECT_EQ(parse_header(packet).error(), Drop::kBadType);
   packet = forwarded(4);
   packet[0] = std::byte{0x81};
