@@ -95,7 +95,8 @@ ginnel_module(sim_links NODE
   TESTS links/links_test.cc)
 ginnel_test(sim_triangle_test NODE SOURCES links/triangle_test.cc DEPS ginnel::sim_links)
 ginnel_test(sim_measurement_test NODE SOURCES links/measurement_test.cc DEPS ginnel::sim_links)
-ginnel_test(sim_uplink_test NODE SOURCES links/hub_paths_test.cc links/uplink_test.cc
+ginnel_test(sim_uplink_test NODE
+  SOURCES links/copies_test.cc links/hub_paths_test.cc links/uplink_test.cc
   DEPS ginnel::sim_nodes)
 add_executable(ginnel-sim-links links/ginnel_sim_links.cc)
 target_link_libraries(ginnel-sim-links PRIVATE ginnel_sim_links ginnel_sim_nodes)

@@ -12,6 +12,7 @@ inline constexpr Nanoseconds kRetain = 30s;             // network.retain
 inline constexpr std::uint32_t kWatchLimit = 256;       // network.watch_limit
 inline constexpr std::uint32_t kProbesPerSecond = 500;  // punch.probes_per_second
 inline constexpr double kOverheadMax = 0.2;             // link.overhead_max
+inline constexpr std::uint64_t kCopyRate = 2'000'000;   // bits per second
 inline constexpr Nanoseconds kElectionTimeout = 500ms;  // hub.election_timeout
 
 }  // namespace ginnel::defaults

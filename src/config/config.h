@@ -117,6 +117,8 @@ struct Config {
   struct Uplinks {
     std::vector<std::string> exclude;  // interface names; a trailing * matches any suffix
     bool bypass_vpn = false;
+    bool copies = false;
+    std::uint64_t copy_rate = defaults::kCopyRate;  // bits per second; 0 is unlimited
   } uplinks;
   struct Relay {
     bool enable = false;

@@ -172,7 +172,9 @@ void Receiver::report_session_update(const RxContext& rx, const Origin& origin,
   const bool confirmed = origin.key_pair->take_first_received(queue_);
   bool is_new_source = rx.from != origin.expected ||
                        (origin.expected_local != Address{} && rx.local != origin.expected_local);
-  if (!is_new_source) {
+  if (wire::is_from_standby(plaintext)) {
+    is_new_source = false;
+  } else if (!is_new_source) {
     origin.traffic->expected_received_ns.store(rx.now.ns, std::memory_order_relaxed);
   } else {
     auto& reported = origin.traffic->source_reported_ns;
@@ -199,7 +201,8 @@ void Receiver::handle_ip(const RxContext& rx, const Origin& origin, Bytes plaint
   if (!origin.ip_allowed) return punt_to_control(rx, origin, plaintext, out);
   const auto ip = IpPacket::parse(plaintext);
   if (!ip) return count_peer_drop(origin, ip.error());
-  if (rx.table.may_use_client_route(ip->source, ip->destination))
+  if ((origin.may_copy && ip->protocol != kProtocolTcp) ||
+      rx.table.may_use_client_route(ip->source, ip->destination))
     return punt_to_control(rx, origin, plaintext, out);
   const Destination* const sender = rx.table.route(ip->source);
   if (sender == nullptr || !sender->allows_source_from(origin.peer))

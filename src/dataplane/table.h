@@ -51,6 +51,7 @@ struct Destination {
   std::shared_ptr<PeerCounters> traffic = std::make_shared<PeerCounters>();
   bool is_wg_client = false;                     // uses this node as its gateway
   std::vector<wireguard::PeerHandle> routers{};  // other routers of the same subnet
+  bool may_copy = false;  // all but TCP goes via the control thread, which may copy it
 
   bool allows_source_from(wireguard::PeerHandle sender) const {
     return sender == peer || std::ranges::count(routers, sender) > 0;
@@ -67,6 +68,7 @@ struct Origin {
   bool supports_frames = true;
   std::shared_ptr<PeerCounters> traffic = std::make_shared<PeerCounters>();
   Address expected_local{};  // if specified, arrivals at any other address are reported
+  bool may_copy = false;     // all but TCP goes via the control thread, which may ask for copies
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 

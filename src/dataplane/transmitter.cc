@@ -89,7 +89,8 @@ PushResult Transmitter::push(Instant now, const ForwardingTable& table, ConstByt
         (packet->ip().is_v4 ? packet->ip().dont_fragment : to->mtu_bytes >= kIpv6MtuBytesMin);
     if (can_send_icmp || !to->supports_frames) return reject(now, *packet, to);
   }
-  if (to->slow_path || to->key_pair == nullptr || !to->key_pair->can_send(now)) {
+  const bool may_copy = to->may_copy && packet->ip().protocol != kProtocolTcp;
+  if (to->slow_path || may_copy || to->key_pair == nullptr || !to->key_pair->can_send(now)) {
     return punt_to_control(*to);
   }
   return is_too_big ? seal_fragments(now, *packet, *to, batch) : seal(now, *packet, *to, batch);

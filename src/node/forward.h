@@ -30,6 +30,7 @@ class AdminKeys;
 class AdminSigner;
 class Administration;
 class CertificateManager;
+class CopyManager;
 class Directory;
 class DirectoryClient;
 class ElectionManager;

@@ -103,6 +103,7 @@ void Node::cancel(std::uint64_t call) {
 void Node::change_settings(const Settings& settings) {
   RelayServer& relay = paths_->relay_server;
   const std::uint64_t rate_before = relay.rate();
+  if (state_->config.copies != settings.copies) state_->out.paths_changed();
   static_cast<Settings&>(state_->config) = settings;
   trust_->replication.check_unreadable();
   paths_->manager.set_probe_rate(settings.probes_per_second);

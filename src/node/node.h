@@ -86,6 +86,7 @@ class Node final : ChangeObserver {
   RelayServer& relay_server();
   const RelayServer& relay_server() const;
   const RelayShaper& relay_shaper() const;
+  const CopyManager& copies() const;
   TransportManager& transports();
   PortSearchManager& port_searches();
   LanDiscovery& lan_discovery();

@@ -109,6 +109,7 @@ RelayServer& Node::relay_server() { return paths_->relay_server; }
 const RelayServer& Node::relay_server() const { return paths_->relay_server; }
 
 const RelayShaper& Node::relay_shaper() const { return paths_->relay_shaper; }
+const CopyManager& Node::copies() const { return paths_->copies; }
 
 TransportManager& Node::transports() { return paths_->transports; }
 

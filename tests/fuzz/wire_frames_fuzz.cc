@@ -1,5 +1,6 @@
 #include "base/assert.h"
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/copy.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/gossip.h"
@@ -71,6 +72,11 @@ void dispatch(Reassembler& reassembler, const Frame& frame) {
     case FrameType::kGossip: return check(parse<Gossip>(body), body);
     case FrameType::kFragment: return check_fragment(reassembler, body);
     case FrameType::kLossReport: return check(parse<LossReport>(body), body);
+    case FrameType::kOriginal: return check(parse<Original>(body), body);
+    case FrameType::kCopy: return check(parse<Copy>(body), body);
+    case FrameType::kCopyRequest: return check(parse<CopyRequest>(body), body);
+    case FrameType::kStandby: return check(parse<Standby>(body), body);
+    case FrameType::kStandbyAck: return check(parse<StandbyAck>(body), body);
     default: return;
   }
 }

@@ -19,11 +19,13 @@ from support.daemon import Daemon, start_hub
 from support.host_lab import assert_reaches
 from support.hub_cluster import drop_packets_from
 from support.mesh import RELAYED
+from support.numbered_udp import NumberedUdp
 from support.polling import TIMEOUT, wait_until
 from support.probes import query_dns
 from support.program import Program
 from support.upgrade.network import RECOVERY_SECONDS, Build, Network, eventually
 from support.upgrade.workloads import Kv, Lock, Messaging, Tcp, start_phone, worker_command
+from support.uplink_lab import uplink_lab
 from support.wireguard_go import WireGuardGo
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow, pytest.mark.requires("wg", "wireguard-go")]
@@ -451,3 +453,21 @@ def test_both_releases_open_an_outbox(api, old, workdir):
             with node.open_outbox(path) as outbox:
                 outbox.send("nobody", "jobs", "new", headers=headers)
                 assert outbox.pending == count
+
+
+@pytest.mark.parametrize("old_role, reason", [("hub", "no hub of release 0.5"), ("peer", "release before 0.5")])
+def test_copies_fall_back_to_failover(old, new, old_role, reason):
+    with uplink_lab(str(old.dir / "ginnel")) as lab:
+        for node in (lab.bob if old_role == "hub" else lab.mesh.hubs[0], lab.alice):
+            node.stop()
+            node.binary = str(new.dir / "ginnel")
+            if node is lab.alice:
+                node.cli("config", "set", "uplinks.copies", "true")
+            node.up()
+        with NumberedUdp(lab.alice, lab.bob) as udp:
+            udp.wait_for_packets(100)
+            assert wait_until(lambda: reason in lab.alice.cli("why", lab.bob.name))
+            lab.fail("eth0")
+            lab.wait_for_states(eth0="down", eth1="active")
+            udp.wait_for_packets(10)
+            udp.assert_delivered_once(udp.wait_for_packets(50))

@@ -9,6 +9,7 @@ import pytest
 
 from support.checker import CheckerPair
 from support.mesh import DIRECT
+from support.numbered_udp import NumberedUdp
 from support.polling import wait_for
 from support.tcp_flow import Flow, connect
 from support.uplink_lab import SWITCH_SECONDS, UplinkLab, uplink_lab
@@ -85,6 +86,22 @@ def test_connection_survives_silent_failure_and_returns(ginnel, kind):
             wait_for("a direct path", lambda: lab.alice.path_kind(lab.bob) in DIRECT)
         lab.repair("eth0")
         assert_carries(lab, flows, "eth0")
+        assert [lab.take_bytes(name, "spoofed") for name in lab.sites] == [0, 0]
+
+
+@pytest.mark.parametrize("kind, is_to_hub", [("punched", False), ("relayed", False), ("punched", True)])
+def test_copies_bridge_a_cut(ginnel, kind, is_to_hub):
+    with uplink_lab(ginnel, **LABS[kind]) as lab:
+        peer = lab.mesh.hubs[0] if is_to_hub else lab.bob
+        configure(lab.alice, "uplinks.copies", "true")
+        with NumberedUdp(lab.alice, peer) as udp:
+            wait_for("copies", lambda: "copied over eth1" in lab.alice.cli("why", peer.name))
+            wait_for("the peer's copies", lambda: peer.json("why", lab.alice.name).get("copies", {}).get("sent"))
+            first = udp.sent
+            lab.fail("eth0")
+            lab.wait_for_states(eth0="down", eth1="active")
+            udp.assert_delivered_once(range(first, udp.wait_for_packets(50).stop))
+        assert lab.alice.json("why", peer.name)["copies"]["came_first"] > 0
         assert [lab.take_bytes(name, "spoofed") for name in lab.sites] == [0, 0]
 
 

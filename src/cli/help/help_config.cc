@@ -141,6 +141,12 @@ constexpr std::array kKeyDescriptions = {
                    "Interfaces that carry no traffic to hubs or peers, such as eth1 or wwan*."},
     KeyDescription{"uplinks.bypass_vpn",
                    "Allows failover to other uplinks while another VPN has a default route."},
+    KeyDescription{"uplinks.copies",
+                   "Whether calls, video and control packets also use a standby uplink, in both "
+                   "directions: true or false. TCP and other transfers never do."},
+    KeyDescription{"uplinks.copy_rate",
+                   "Limits the copies that this node sends over its standby uplink, and those that "
+                   "it exchanges with any one peer: a rate such as 5mbit, or unlimited."},
     KeyDescription{"paths.prefer",
                    "When a relay replaces a working direct path: auto (if its latency and loss are "
                    "much better), fastest (if they are measurably better) or direct (never). If "

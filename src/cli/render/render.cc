@@ -441,6 +441,14 @@ std::string client_lines(const doc::Why& report) {
          "NODE:PORT\n";
 }
 
+std::string copies_lines(const doc::Why::Copies& copies) {
+  const std::string line = (copies.active ? "copies: " : "no copies: ") + copies.text + "\n";
+  if (copies.sent + copies.skipped + copies.came_first == 0) return line;
+  return line + "  " + std::to_string(copies.sent) + " sent, " + std::to_string(copies.came_first) +
+         " received before their originals, " + std::to_string(copies.skipped) +
+         " skipped as transfers or for uplinks.copy_rate\n";
+}
+
 std::string path_report(const doc::Why& report, const Style& style) {
   const doc::PeerName& peer = report.peer;
   std::string out = report.name ? render_name_lookup(*report.name) : "";
@@ -452,6 +460,7 @@ std::string path_report(const doc::Why& report, const Style& style) {
   out += peer.name + "  " + or_dash(peer.address) + "  " + path_text(report.path) + "\n";
   if (report.hub) out += move_line(*report.hub);
   out += ping_loss_line(report) + repair_line(report.repair) + userspace_lines(report);
+  if (report.copies) out += copies_lines(*report.copies);
   if (report.selection) out += selection_lines(*report.selection);
   out += policy_line(report) + losses_line(report.losses);
   out += reported_problems(peer.name, report.health, style);

@@ -21,6 +21,7 @@
 #include "local_api/status/responses.h"
 #include "local_api/status/status_tag.h"
 #include "node/messaging/streams.h"
+#include "node/paths/uplinks/copy_manager.h"
 #include "node/reporting/sighting_service.h"
 #include "node/reporting/status_view.h"
 #include "node/routing/acl/acl_enforcer.h"
@@ -280,6 +281,10 @@ void ApiRouter::explain_target(const std::string& peer, doc::Why out, const Resp
   const node::Session* const session = engine_.node().sessions().find(*id);
   if (session && session->is_ready()) {
     out.ports = {.embedded = !session->hello.peer_has_ip_stack()};
+  }
+  if (auto copies = session ? core.copies().status(io::now(), *session) : std::nullopt) {
+    out.copies = {copies->is_active, std::move(copies->text), copies->sent, copies->skipped,
+                  copies->came_first};
   }
   out.attempts = view.path_attempts(io::now(), *id);
   out.comparison = view.path_comparison(io::now(), *id);

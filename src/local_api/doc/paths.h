@@ -88,6 +88,14 @@ struct Why : WhyAddress {
     std::string last_change;
     GINNEL_FIELDS(reason, (last_change, omit_empty))
   };
+  struct Copies {
+    bool active = false;
+    std::string text;
+    std::uint64_t sent = 0;
+    std::uint64_t skipped = 0;
+    std::uint64_t came_first = 0;
+    GINNEL_FIELDS(active, text, sent, skipped, came_first)
+  };
   struct Offline {
     std::optional<std::chrono::system_clock::time_point> since;
     std::string reported_by;  // a hub's name
@@ -108,12 +116,13 @@ struct Why : WhyAddress {
   std::optional<std::vector<ReportedProblem>> health;
   std::optional<std::uint64_t> relay_rate;
   std::optional<Offline> away;
-  std::optional<Hub> hub;  // if the peer is one
+  std::optional<Hub> hub;        // if the peer is one
+  std::optional<Copies> copies;  // if either end wants them
   GINNEL_FIELDS((route, omit_null), drops, (name, omit_null), (client, omit_null),
                 (access, omit_null), peer, path, (path.loss, as_is, "loss"), repair, losses,
                 refused, userspace, (ports, omit_null), attempts, comparison,
                 (selection, omit_null), (pinned_by, or_null), health, (relay_rate, omit_null),
-                (away, omit_null), (hub, omit_null))
+                (away, omit_null), (hub, omit_null), (copies, omit_null))
 };
 
 struct LinkMap {

@@ -84,6 +84,8 @@ struct Settings {
   // Identifies a set of unreadable records that does not make the node deny all traffic. The
   // message of RecordService::incompleteness() has the value.
   std::string ignore_unreadable{};
+  bool copies = false;                                // see CopyManager
+  std::uint64_t copy_rate = defaults::kCopyRate / 8;  // bytes per second; more than 0
 };
 
 struct Config : Settings {

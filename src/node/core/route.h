@@ -13,16 +13,18 @@
 namespace ginnel::node {
 
 struct RelayHop {
-  wireguard::PeerHandle hub;  // session with the relaying hub
-  relay::Index destination;   // index at that hub; 0 denotes the relay itself
+  wireguard::PeerHandle hub;   // session with the relaying hub
+  relay::Index destination;    // index at that hub; 0 denotes the relay itself
+  bool is_to_standby = false;  // see relay::Header
 };
 // Maximum relay hops per packet.
 inline constexpr std::size_t kRelaysMax = 2;
 
 wireguard::Route to_route(const RelayHop& relay);
 bool is_relay_path(PathId path);
-// These two require is_relay_path().
+// These require is_relay_path().
 wireguard::PeerHandle relay_hub(PathId path);
 relay::Index relay_destination(const wireguard::Route& route);
+bool is_to_standby(const wireguard::Route& route);
 
 }  // namespace ginnel::node

@@ -83,6 +83,11 @@ class FrameSender {
   /// Sends an encoded frame that fits every path, on any route.
   virtual void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
                              const Address& source, ConstBytes frame, std::uint8_t ttl = 0) = 0;
+  /// Likewise, but as a UDP datagram from `source` to `first_hop`, which must be an endpoint of the
+  /// route's relay, or of the peer if there is none.
+  virtual void seal_and_send_from(Instant now, Session& session, const wireguard::Route& route,
+                                  const Address& source, const Endpoint& first_hop,
+                                  ConstBytes frame) = 0;
   /// Sends a frame on the current route.
   template <wire::FrameBody Body>
   void send_immediately(Instant now, Session& session, const Body& body) {

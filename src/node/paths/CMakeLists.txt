@@ -7,7 +7,7 @@ ginnel_module(node_paths NODE
     hub_client/revoked_hub_probe.cc link/link_repair_manager.cc link/relay_shaper.cc
     port_search/port_search_manager.cc port_search/trial_manager.cc relay/peer_relays.cc
     relay/relay_server.cc tcp_fallback/describe.cc tcp_fallback/frames.cc tcp_fallback/leader.cc
-    tcp_fallback/transport_manager.cc uplinks/uplink_manager.cc
+    tcp_fallback/transport_manager.cc uplinks/copy_manager.cc uplinks/uplink_manager.cc
   DEPS ginnel_node_trust)
 
 if(GINNEL_FUZZ)

@@ -18,6 +18,8 @@ Paths::Paths(NodeState& state, RecordService& records, std::uint64_t epoch)
                  local_endpoints, manager, state.rng.fork("inquiry")),
       transports(state.context(), local_endpoints, manager, hub_client),
       uplinks(state.context(), local_endpoints, hub_client, state.rng),
+      copies(state.context(), local_endpoints, uplinks, manager, sources, relay_server,
+             relay_shaper, state.rng),
       revoked_hubs(state.context(), state.trust.authority()),
       peer_cache(state.context(), state.directory, local_endpoints, manager),
       lan_discovery(state.context(), state.identity, epoch, local_endpoints, peer_cache, state.rng),
@@ -139,6 +141,7 @@ void Paths::handle_session_closing(Session& session) {
   local_endpoints.remove_observed(session.handle);
   transports.remove(session.handle);
   peer_relays.handle_session_closing(session);
+  copies.handle_session_closing(session);
   relay_shaper.remove_session(session.handle);
 }
 
@@ -180,6 +183,7 @@ void Paths::handle_timeout(Instant now) {
   handle_nat_changes(now);
   hub_client.handle_timeout(now);
   if (uplinks.handle_timeout(now)) handle_uplink_change(now);
+  copies.handle_timeout(now);
   transports.handle_timeout(now);
   port_searches.handle_timeout(now);
   if (Session* moved = trials.handle_timeout(now)) observer_->route_changed(now, *moved);
@@ -193,7 +197,7 @@ std::optional<Instant> Paths::next_timeout() const {
                      revoked_hubs.next_timeout(), local_endpoints.nat().next_timeout(),
                      hub_client.next_timeout(), uplinks.next_timeout(), transports.next_timeout(),
                      port_searches.next_timeout(), trials.next_timeout(), peer_cache.next_timeout(),
-                     lan_discovery.next_timeout());
+                     lan_discovery.next_timeout(), copies.next_timeout());
 }
 
 }  // namespace ginnel::node

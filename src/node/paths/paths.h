@@ -10,7 +10,7 @@
 #include "node/paths/link/link_repair_manager.h"
 #include "node/paths/port_search/trial_manager.h"
 #include "node/paths/relay/peer_relays.h"
-#include "node/paths/uplinks/uplink_manager.h"
+#include "node/paths/uplinks/copy_manager.h"
 
 namespace ginnel::node {
 
@@ -71,6 +71,7 @@ class Paths : Component {
   HubClient hub_client;
   TransportManager transports;
   UplinkManager uplinks;
+  CopyManager copies;
   RevokedHubProbe revoked_hubs;
   PeerCache peer_cache;
   LanDiscovery lan_discovery;

@@ -1,6 +1,7 @@
 #include "node/routing/packet_router.h"
 
 #include "node/messaging/streams.h"
+#include "node/paths/uplinks/copy_manager.h"
 
 namespace ginnel::node {
 
@@ -19,6 +20,7 @@ void PacketRouter::handle_ip(Instant now, Session& session, ConstBytes packet, M
     return out_.count_drop(DropReason::kAclDenied);
   if (!PathManager::is_quiet(now, session)) idle_.record_use(now);
   session.data_at = now;
+  copies_.observe(now, session, packet);
   if (is_transit) return send_packet(now, packet, *header, header->source);
   if (!config_.has_ip_stack) return refuse_packet(now, packet.first(header->size), *header);
   out_.emit(TunPacket{to_vector(packet.first(header->size))});
@@ -123,17 +125,21 @@ void PacketRouter::send_packet(Instant now, ConstBytes packet, const dataplane::
     return out_.count_drop(DropReason::kNoRoute);
   }
   if (connector_.is_stopped(*session)) return out_.count_drop(DropReason::kNotReady);
+  packet = packet.first(header.size);
   if (!sessions_.is_signaling_only(*session) &&
-      link_repair_.push(now, *session, packet.first(header.size), paths_.rtt(*session))) {
+      (copies_.push(now, *session, packet) ||
+       link_repair_.push(now, *session, packet, paths_.rtt(*session)))) {
     session->mark_used(now);
     return sessions_.wake(*session);
   }
-  if (session->packets.size() >= kSessionPacketsMax) {
+  // Packets that are here only in case they are copied do not wait, but come in large batches.
+  const std::size_t limit = kSessionPacketsMax * (copies_.sees_outbound(*session) ? 8 : 1);
+  if (session->packets.size() >= limit) {
     session->packets.pop_front();
     ++sessions_.losses_of(*session).ip_packets;
     out_.count_drop(DropReason::kSessionQueue);
   }
-  session->packets.push_back(to_vector(packet.first(header.size)));
+  session->packets.push_back(to_vector(packet));
   const bool begins = !session->has_key_pair && !session->is_backing_off();
   if (begins) device_.start_handshake(now, session->handle);
   sessions_.wake(*session);

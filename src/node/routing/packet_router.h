@@ -1,6 +1,6 @@
 // Routes and filters the IP packets that pass through the control thread. Without forwarding
 // threads, those are all of them. Otherwise they are the packets that wait for a session or a
-// lookup, and those on paths with link repair.
+// lookup, those on paths with link repair, and those that may be copied over a standby uplink.
 #pragma once
 #include "dataplane/ip_packet.h"
 #include "node/routing/acl/acl_enforcer.h"
@@ -15,7 +15,8 @@ class PacketRouter : Component {
   PacketRouter(const NodeContext& context, const Streams& streams, const PathManager& paths,
                LinkRepairManager& link_repair, WgClientManager& wg_clients, RouteSelector& routes,
                const Connector& connector, const ForwardingTableBuilder& table_builder,
-               dataplane::IcmpErrorGenerator& icmp, AclEnforcer& access, Lookups& lookups)
+               dataplane::IcmpErrorGenerator& icmp, AclEnforcer& access, Lookups& lookups,
+               CopyManager& copies)
       : Component(context),
         opener_(context.services.opener),
         streams_(streams),
@@ -27,7 +28,8 @@ class PacketRouter : Component {
         table_builder_(table_builder),
         icmp_(icmp),
         access_(access),
-        lookups_(lookups) {}
+        lookups_(lookups),
+        copies_(copies) {}
 
   enum class MayWait { kNo, kYes };  // for a lookup of the destination
   // Handles a decrypted packet from a peer or a WireGuard client.
@@ -69,6 +71,7 @@ class PacketRouter : Component {
   dataplane::IcmpErrorGenerator& icmp_;
   AclEnforcer& access_;
   Lookups& lookups_;
+  CopyManager& copies_;
   std::optional<OutboundBurst> outbound_;
 };
 

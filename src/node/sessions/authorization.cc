@@ -23,6 +23,11 @@ constexpr std::array kFrames = std::to_array<AuthorizationRule<FrameType>>({
     {FrameType::kAck, From::kMember, To::kAnyNode, "ACK"},
     {FrameType::kRepaired, From::kMember, To::kAnyNode, "REPAIRED"},
     {FrameType::kLossReport, From::kMember, To::kAnyNode, "LOSS_REPORT"},
+    {FrameType::kOriginal, From::kMember, To::kAnyNode, "ORIGINAL"},
+    {FrameType::kCopy, From::kMember, To::kAnyNode, "COPY"},
+    {FrameType::kCopyRequest, From::kMember, To::kAnyNode, "COPY_REQUEST"},
+    {FrameType::kStandby, From::kRegistered, To::kHub, "STANDBY"},
+    {FrameType::kStandbyAck, From::kOurHub, To::kAnyNode, "STANDBY_ACK"},
     {FrameType::kRegister, From::kMember, To::kHub, "REGISTER"},
     {FrameType::kRegistered, From::kOurHub, To::kAnyNode, "REGISTERED"},
     {FrameType::kHeartbeat, From::kMember, To::kHub, "HEARTBEAT"},  // handler checks registration

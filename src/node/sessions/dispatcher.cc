@@ -249,6 +249,8 @@ void Dispatcher::open_wireguard(Instant now, PathId path, const Endpoint& from, 
 void Dispatcher::handle_authenticated(Instant now, Instant arrived, Session& session,
                                       const wireguard::Route& from, const Address& local,
                                       Bytes plaintext) {
+  if (wire::is_from_standby(plaintext))
+    return handle_from_standby(now, session, from, local, plaintext);
   session.rx_bytes += plaintext.size();
   // A batch from the control queue can span some time. If we sent something in between, only its
   // later packets show that the path still works.
@@ -269,6 +271,30 @@ void Dispatcher::handle_authenticated(Instant now, Instant arrived, Session& ses
   if (!is_newcomer || !backlog_.must_wait()) return handle_plaintext(now, session, from, plaintext);
   defer(Backlog::Priority::kStarted,
         {now, from, to_vector(plaintext), local, session.handle, session.key_pair_created});
+}
+
+// Such a packet neither moves the session, nor shows that its route works.
+void Dispatcher::handle_from_standby(Instant now, Session& session, const wireguard::Route& from,
+                                     const Address& local, ConstBytes packet) {
+  const auto frame = wire::FrameReader(packet).next();
+  if (!frame) return out_.count_drop(DropReason::kMalformed);
+  if (session.wg_client || node_.routing.connector.is_stopped(session))
+    return out_.count_drop(DropReason::kNotReady);
+  if (!authorize_frame(now, session, *frame)) return;
+  CopyManager& copies = node_.paths.copies;
+  switch (frame->type) {
+    case FrameType::kStandby: return copies.handle_standby(now, session, from, local, frame->body);
+    case FrameType::kStandbyAck: return copies.handle_standby_ack(now, session, frame->body);
+    default: return handle_copy_frame(now, session, *frame);
+  }
+}
+
+void Dispatcher::handle_copy_frame(Instant now, Session& session, const wire::Frame& frame) {
+  const auto deliver = [&](ConstBytes packet) {
+    session.mark_used(now);
+    node_.routing.router.handle_ip(now, session, packet);
+  };
+  node_.paths.copies.handle_frame(now, session, frame, std::cref(deliver));
 }
 
 void Dispatcher::end_inbound_burst(Instant now) {
@@ -513,6 +539,8 @@ void Dispatcher::handle_frame(Instant now, Session& session, const wireguard::Ro
     case FrameType::kNumbered:
     case FrameType::kAck:
     case FrameType::kRepaired: return handle_link_frame(now, session, frame);
+    case FrameType::kOriginal:
+    case FrameType::kCopyRequest: return handle_copy_frame(now, session, frame);
     case FrameType::kRegister:
       registrar_->handle_register(now, session, from, body);
       if (const RegisteredNode* node = registrar_->find_registered(*session.id))

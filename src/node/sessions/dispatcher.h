@@ -84,6 +84,9 @@ class Dispatcher : Component {
   void drop_unauthorized(Instant now, Session& session, std::string_view type_name);
   void handle_frames(Instant now, Session& session, const wireguard::Route& from,
                      ConstBytes packet);
+  void handle_from_standby(Instant now, Session& session, const wireguard::Route& from,
+                           const Address& local, ConstBytes packet);
+  void handle_copy_frame(Instant now, Session& session, const wire::Frame& frame);
   void handle_metered_frame(Instant now, Session& session, const wireguard::Route& from,
                             const wire::Frame& frame, Nanoseconds cost);
   bool handle_stream_frame(Instant now, Session& session, const wire::Frame& frame);

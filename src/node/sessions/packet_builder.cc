@@ -79,8 +79,10 @@ std::optional<Transmit> PacketBuilder::add_relay_headers(wireguard::Route route,
     const RelaySlot own = *hub->relay_slot();
     front -= relay::kHeaderBytes;
     size += relay::kHeaderBytes;
-    relay::write_header({.source = own.index, .destination = relay_destination(route)}, own.key,
-                        slot.subspan(front, size));
+    relay::write_header({.source = own.index,
+                         .destination = relay_destination(route),
+                         .is_to_standby = is_to_standby(route)},
+                        own.key, slot.subspan(front, size));
     route = *hub->default_route();
   }
   if (is_relay_path(route.path)) return std::nullopt;
@@ -104,17 +106,35 @@ bool PacketBuilder::has_sending_keys(Instant now, const Session& session) const 
   return keys && keys->can_send(now);
 }
 
+std::optional<Transmit> PacketBuilder::seal_frame(Instant now, Session& session,
+                                                  const wireguard::Route& route, ConstBytes frame,
+                                                  Bytes slot) {
+  // The device would stage the frame, and send it on whichever route the next handshake takes.
+  if (!has_sending_keys(now, session)) return std::nullopt;
+  const std::size_t headers = relay_overhead(route) + wireguard::kDataHeaderBytes;
+  std::ranges::copy(frame, slot.subspan(headers).begin());
+  return seal(now, session, route, frame.size(), slot);
+}
+
 void PacketBuilder::seal_and_send(Instant now, Session& session, const wireguard::Route& route,
                                   const Address& source, ConstBytes frame, std::uint8_t ttl) {
-  // The device would stage the frame, and send it on whichever route the next handshake takes.
-  if (!has_sending_keys(now, session)) return;
   std::array<std::byte, path::kMtuAssumedBytes> packet;
-  const std::size_t headers = relay_overhead(route) + wireguard::kDataHeaderBytes;
-  std::ranges::copy(frame, Bytes(packet).subspan(headers).begin());
-  auto transmit = seal(now, session, route, frame.size(), packet);
+  auto transmit = seal_frame(now, session, route, frame, packet);
   if (!transmit) return;
   if (route.path == kSocket) transmit->source = source;
   transmit->ttl = ttl;
+  out_.send(*transmit, ConstBytes(packet).first(transmit->size));
+}
+
+void PacketBuilder::seal_and_send_from(Instant now, Session& session, const wireguard::Route& route,
+                                       const Address& source, const Endpoint& first_hop,
+                                       ConstBytes frame) {
+  std::array<std::byte, path::kMtuAssumedBytes> packet;
+  auto transmit = seal_frame(now, session, route, frame, packet);
+  if (!transmit) return;
+  transmit->path = kSocket;
+  transmit->to = first_hop;
+  transmit->source = source;
   out_.send(*transmit, ConstBytes(packet).first(transmit->size));
 }
 

@@ -57,6 +57,9 @@ class PacketBuilder final : Component, public FrameSender {
   void send_relayed(const Transmit& to, ConstBytes relayed);
   void seal_and_send(Instant now, Session& session, const wireguard::Route& route,
                      const Address& source, ConstBytes frame, std::uint8_t ttl = 0) override;
+  void seal_and_send_from(Instant now, Session& session, const wireguard::Route& route,
+                          const Address& source, const Endpoint& first_hop,
+                          ConstBytes frame) override;
 
  private:
   struct Composed {
@@ -101,6 +104,8 @@ class PacketBuilder final : Component, public FrameSender {
   std::size_t write_hello(Instant now, Session& session, Bytes out);
   std::optional<Transmit> seal(Instant now, Session& session, const wireguard::Route& route,
                                std::size_t plaintext_size, Bytes slot);
+  std::optional<Transmit> seal_frame(Instant now, Session& session, const wireguard::Route& route,
+                                     ConstBytes frame, Bytes slot);
   std::size_t relay_overhead(const wireguard::Route& route) const;
   std::optional<Transmit> add_relay_headers(wireguard::Route route, std::size_t sealed_size,
                                             Bytes slot) const;

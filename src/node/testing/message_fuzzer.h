@@ -14,6 +14,7 @@
 #include "proto/tcp_fallback/frames.h"
 #include "proto/wire/acknowledgement.h"
 #include "proto/wire/channel_set.h"
+#include "proto/wire/copy.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/health.h"
@@ -136,6 +137,13 @@ class MessageFuzzer {
     const auto sent = static_cast<std::uint32_t>(rng_.below(1000));
     to.send(wire::LossReport{sent, static_cast<std::uint32_t>(rng_.below(sent + 2))});
   }
+  void original(Impostor& to) { to.send(wire::Original{rng_.u64(), random(1 + rng_.below(900))}); }
+  void copy(Impostor& to) {
+    to.send(wire::Copy{rng_.below(4), static_cast<std::uint8_t>(rng_.below(2)), 2, random(500)});
+  }
+  void copy_request(Impostor& to) { to.send(wire::CopyRequest{params_.attacker.id(), UINT32_MAX}); }
+  void standby(Impostor& to) { to.send(wire::Standby{1, rng_.u64()}); }
+  void standby_ack(Impostor& to) { to.send(wire::StandbyAck{1, rng_.u64(), true}); }
   void relay_rate(Impostor& to) {
     const std::uint64_t total = std::uint64_t{1} << rng_.below(64);
     to.send(wire::RelayRate{total, total >> rng_.below(4)});

@@ -41,6 +41,9 @@ struct FrameTraits {
   enum class Source : std::uint8_t {
     kInUse,
     kUnderTest,  // the sender only tests this path, so the receiver must not move the session there
+    // It has used a standby uplink, so it says nothing about the session's route, not even if it
+    // has come through the same relay.
+    kOverStandby,
   };
 
   FrameType type = FrameType::kPadding;
@@ -51,5 +54,11 @@ struct FrameTraits {
 };
 
 const FrameTraits& traits_of(FrameType type);
+
+// Returns true if the decrypted packet starts with a frame whose source is Source::kOverStandby.
+inline bool is_from_standby(ConstBytes packet) {
+  return !packet.empty() &&
+         traits_of(static_cast<FrameType>(packet[0])).source == FrameTraits::Source::kOverStandby;
+}
 
 }  // namespace ginnel::wire

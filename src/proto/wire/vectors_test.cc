@@ -4,6 +4,7 @@
 #include <map>
 
 #include "proto/wire/acknowledgement.h"
+#include "proto/wire/copy.h"
 #include "proto/wire/datagram.h"
 #include "proto/wire/fragment.h"
 #include "proto/wire/gossip.h"
@@ -127,6 +128,15 @@ TEST_F(Vectors, PeerRelay) {
   const Id peer(Role::kPeer, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
   expect_frame("RELAY_BIND", RelayBind{peer});
   expect_frame("RELAY_BOUND", RelayBound{peer, 0x0a0b0c, 0x010203, {7}});
+}
+
+TEST_F(Vectors, Copies) {
+  const Id hub(Role::kHub, {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+  expect_frame("STANDBY", Standby{7, 0x1122334455667788});
+  expect_frame("STANDBY_ACK", StandbyAck{7, 0x1122334455667788, true});
+  expect_frame("COPY_REQUEST", CopyRequest{hub, 250'000});
+  expect_frame("ORIGINAL", Original{0x0005000000000009, bytes_of("packet")});
+  expect_frame("COPY", Copy{0x0005000000000009, 1, 2, bytes_of("ket")});
 }
 
 TEST_F(Vectors, PortSearch) {

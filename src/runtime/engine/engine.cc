@@ -64,7 +64,9 @@ node::Settings settings_of(const config::Config& config) {
           .overhead_max = config.link.overhead_max,
           .relay_rate = relay_rate_of(config),
           .prefer = config.paths.prefer,
-          .ignore_unreadable = config.network.ignore_unreadable};
+          .ignore_unreadable = config.network.ignore_unreadable,
+          .copies = config.uplinks.copies,
+          .copy_rate = config.uplinks.copy_rate == 0 ? UINT32_MAX : config.uplinks.copy_rate / 8};
 }
 
 }  // namespace

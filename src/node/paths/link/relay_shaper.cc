@@ -167,6 +167,11 @@ bool RelayShaper::shapes_ip(const Session& session) const {
   return hub && applies_to_ip(shapers_.at(*hub).rate);
 }
 
+std::optional<std::uint64_t> RelayShaper::share_at(const Session& hub) const {
+  const auto shaper = shapers_.find(hub.handle);
+  return shaper == shapers_.end() ? std::nullopt : std::optional(shaper->second.rate.current_rate);
+}
+
 std::optional<std::uint64_t> RelayShaper::rate_to(const Id& peer) const {
   const Session* session = find(peer);
   const auto hub = bottleneck_hub(session ? session->route : std::nullopt);

@@ -36,6 +36,8 @@ class RelayShaper : Component {
   bool shapes_ip(const Session& session) const;
   // Whether the session may send nothing until woken, even if its timers are due.
   bool is_throttled(const Session& session) const;
+  // This node's current share of the hub's relay in bytes per second, if that is limited.
+  std::optional<std::uint64_t> share_at(const Session& hub) const;
   // The relay rate limit toward `peer` in bytes per second, if any.
   std::optional<std::uint64_t> rate_to(const Id& peer) const;
 

@@ -53,6 +53,14 @@ void RelayServer::move(const Id& id, const wireguard::Route& route) {
       {dataplane::RelayChange::Kind::kMove, {slot->index, slot->key, route.path, route.endpoint}});
 }
 
+void RelayServer::set_standby(const Id& id, const Endpoint& to, Instant until) {
+  const RelaySlot* slot = find_slot(id);
+  if (!slot) return;
+  change_table({.kind = dataplane::RelayChange::Kind::kStandby,
+                .attachment = {.index = slot->index, .to = to},
+                .until = until});
+}
+
 void RelayServer::release(const Id& id) {
   expiry_.stop(id);
   const auto slot = slots_.extract(id);

@@ -26,6 +26,8 @@ class RelayServer : Component {
   const RelaySlot* acquire(const Id& id, const wireguard::Route& route);
   const RelaySlot* find_slot(const Id& id) const;
   void move(const Id& id, const wireguard::Route& route);
+  // Sets where copies for the node's standby uplink go. Requires a validated address.
+  void set_standby(const Id& id, const Endpoint& to, Instant until);
   void release(const Id& id);
   // Schedules release(), replacing any earlier schedule.
   void release_at(const Id& id, Instant at) { expiry_.set(id, at); }

@@ -352,6 +352,20 @@ std::optional<Endpoint> UplinkManager::endpoint_of(const Session& hub) const {
   return targets.empty() ? std::nullopt : std::optional(targets.front());
 }
 
+std::vector<UplinkManager::Standby> UplinkManager::standbys(Instant now, const Session& hub) const {
+  std::vector<Standby> out;
+  for (const bool is_dead : {false, true}) {
+    for (std::size_t i = 0; i < entries_.size(); ++i) {
+      if (i == selected_ || (option(now, i).health == path::Health::kDead) != is_dead) continue;
+      const std::vector<Endpoint> targets = targets_of(i, hub);
+      if (targets.empty()) continue;
+      const path::Uplink& uplink = local_endpoints_.uplinks()[i];
+      out.push_back({uplink.name, *uplink.source_for(targets[0].address), targets[0]});
+    }
+  }
+  return out;
+}
+
 bool UplinkManager::can_probe() const {
   return std::ranges::any_of(sessions_.hubs(), [&](const auto& hub) {
     return hub.second->is_to_online_hub() && hub.second->udp_endpoint() && carries(*hub.second);

@@ -36,6 +36,16 @@ class UplinkManager : Component {
   std::optional<Endpoint> endpoint_of(const Session& hub) const;
   std::vector<path::UplinkStatus> status(Instant now) const;
 
+  // A way to a hub over an uplink that is not selected.
+  struct Standby {
+    std::string name;
+    Address source;
+    Endpoint hub_endpoint;
+    friend bool operator==(const Standby&, const Standby&) = default;
+  };
+  // In the order of preference, with those last that seem dead.
+  std::vector<Standby> standbys(Instant now, const Session& hub) const;
+
  private:
   // What works through the selected uplink. The state determines which other uplinks are eligible,
   // and select_path() chooses among those by the estimates of their monitors.

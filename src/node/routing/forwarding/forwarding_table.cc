@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/paths/uplinks/copy_manager.h"
+
 namespace ginnel::node {
 
 bool ForwardingTableBuilder::is_allowed_source(const Session& session, const Address& source,
@@ -79,6 +81,7 @@ dataplane::Destination ForwardingTableBuilder::destination_to(const Session& ses
   out.mtu_bytes = paths_.mtu_to(session);
   out.mtu_is_known = paths_.mtu_is_known(session);
   out.slow_path = needs_slow_path(session);
+  out.may_copy = copies_.sees_outbound(session);
   if (!session.route || !session.has_key_pair || !(session.wg_client || session.is_ready()))
     return out;
   out.to = session.route->endpoint;
@@ -107,7 +110,8 @@ dataplane::Origin ForwardingTableBuilder::origin_of(const Session& session,
           .supports_frames = !session.wg_client,
           .traffic = session.traffic,
           .expected_local =
-              session.uses_path(kSocket) ? sources_.for_data(session.route->endpoint) : Address{}};
+              session.uses_path(kSocket) ? sources_.for_data(session.route->endpoint) : Address{},
+          .may_copy = copies_.sees_inbound(session)};
 }
 
 // --- Updates

@@ -13,12 +13,14 @@
 
 namespace ginnel::node {
 
+class CopyManager;
+
 class ForwardingTableBuilder : Component {
  public:
   ForwardingTableBuilder(const NodeContext& context, const PathManager& paths,
                          const LinkRepairManager& link_repair, const WgClientManager& wg_clients,
                          const RouteSelector& routes, const Connector& connector,
-                         const SourceSelector& sources)
+                         const SourceSelector& sources, const CopyManager& copies)
       : Component(context),
         admission_(context.services.admission),
         registered_(context.services.registered),
@@ -27,7 +29,8 @@ class ForwardingTableBuilder : Component {
         wg_clients_(wg_clients),
         routes_(routes),
         connector_(connector),
-        sources_(sources) {}
+        sources_(sources),
+        copies_(copies) {}
 
   const dataplane::ForwardingTable& update(const ForwardingChanges& changes);
   // Call after a session was active. Its RTT has too many sources for each to report a change.
@@ -78,6 +81,7 @@ class ForwardingTableBuilder : Component {
   const RouteSelector& routes_;
   const Connector& connector_;
   const SourceSelector& sources_;
+  const CopyManager& copies_;
   const dataplane::Destination no_session_{.mtu_bytes = config_.tun_mtu};
 
   bool is_built_ = false;
