@@ -30,9 +30,12 @@ nav:
       - guides/exit-node.md
       - guides/wireguard-clients.md
       - guides/dns.md
+      - guides/public-site.md
+      - guides/multicast.md
   - Work on difficult hosts and links:
       - guides/no-root.md
       - guides/container.md
+      - guides/kubernetes.md
       - guides/no-udp.md
       - guides/bad-link.md
       - guides/uplinks.md

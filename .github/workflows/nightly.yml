@@ -16,7 +16,7 @@ jobs:
       matrix:
         job: [clang-tidy, links, coverage, mutants, model, churn, aging, debian-12, debian-13, clang, library, arm64,
               armhf, packages, vm, wheel, container, firewalls, kernel-wireguard, etcd, soaks, tsan, headers, windows,
-              sweeps, sanitizers, fuzz, chaos, upgrade, connections, login, integration, hostile]
+              sweeps, sanitizers, fuzz, chaos, upgrade, connections, login, recipes, integration, hostile]
     container:
       image: debian:12
       options: --privileged --init  # the jobs create namespaces and containers
@@ -26,7 +26,7 @@ jobs:
         with:
           fetch-depth: 0  # the upgrade job builds the previous release from the history
       - run: git config --global --add safe.directory "$PWD"
-      - if: matrix.job == 'windows'
+      - if: matrix.job == 'windows' || matrix.job == 'recipes'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from support import SOURCE_DIR
+from support import SOURCE_DIR, kubernetes
 from support.guides import run_guide
 
 pytestmark = pytest.mark.netns
@@ -17,8 +17,10 @@ REQUIRED_PROGRAMS = {
     "gossip": ["serf"],
     "login-page": ["curl", "groupadd", "runuser"],
     "monitoring": ["curl"],
+    "multicast": ["avahi-browse", "avahi-daemon", "bridge", "curl", "dbus-daemon", "socat"],
     "no-root": ["curl", "ssh", "dropbear"],
     "no-udp": ["ssh", "dropbear", "tinyproxy"],
+    "public-site": ["caddy", "curl", "openssl", "pebble", "socat"],
     "routing": ["iptables"],
     "runbooks": ["wg", "wireguard-go"],
     "servers-in-several-countries": ["iperf3"],
@@ -30,15 +32,25 @@ REQUIRED_PROGRAMS = {
 }
 # Every other guide or tutorial must define a lab and contain runnable blocks.
 NOT_RUNNABLE = {"container", "durable-send", "go", "install", "library", "testing"}
+# CI lacks their programs. `./dev nightly recipes` installs them, and also runs test_kubernetes.
+SLOW = {"multicast", "public-site"}
 PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md")])
 PAGES += [SOURCE_DIR / f"docs/reference/{name}.md" for name in ("connectivity", "policy", "routing")]
-GUIDES = [pytest.param(path, id=path.stem, marks=pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])))
-          for path in PAGES if path.stem not in NOT_RUNNABLE]
+GUIDES = [pytest.param(path, id=path.stem, marks=[pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])),
+                                                  *([pytest.mark.slow] if path.stem in SLOW else [])])
+          for path in PAGES if path.stem not in {*NOT_RUNNABLE, "kubernetes"}]
 
 
 @pytest.mark.parametrize("path", GUIDES)
 def test_guide(ginnel, path):
     run_guide(path, ginnel)
+
+
+@pytest.mark.slow
+@pytest.mark.requires(*kubernetes.PROGRAMS, "busybox", "containerd", "crun", "curl", "etcd", "iptables", "openssl", "tini")
+def test_kubernetes(ginnel, workdir):
+    kubernetes.prepare(ginnel, workdir)
+    run_guide(SOURCE_DIR / "docs/guides/kubernetes.md", ginnel, CLUSTER=workdir)
 
 
 def fixture_of(language):

@@ -154,8 +154,9 @@ class Host:
 class GuideRunner:
     """Builds a guide's lab and runs its steps."""
 
-    def __init__(self, text, ginnel, stack):
+    def __init__(self, text, ginnel, stack, variables=None):
         self.ginnel, self.stack, self.hosts = ginnel, stack, {}
+        self.variables = variables or {}
         self.users = directive(text, "users")
         self.workdir = stack.enter_context(tempfile.TemporaryDirectory(prefix="ginnel-guide-"))
         os.chmod(self.workdir, 0o777)
@@ -184,7 +185,7 @@ class GuideRunner:
         log = self.stack.enter_context(tempfile.TemporaryFile())
         environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/mnt/home",
                        "LANG": "C.UTF-8", "PYTHONUNBUFFERED": "1", "SUPPORT": os.path.dirname(os.path.abspath(__file__)),
-                       "PYTHONPATH": os.path.join(os.path.dirname(self.ginnel), "python")}
+                       "PYTHONPATH": os.path.join(os.path.dirname(self.ginnel), "python"), **self.variables}
         process = subprocess.Popen(self._host(step.host).shell(f"cd {self.workdir}; {step.command}"),
                                    env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         return process, lambda: os.pread(log.fileno(), 1 << 20, 0).decode(errors="replace")
@@ -230,7 +231,8 @@ class GuideRunner:
             assert not process.poll(), f"{step}\n{output()}-> exit {process.returncode}"
 
 
-def run_guide(path, ginnel):
+def run_guide(path, ginnel, **variables):
+    """Runs a page's blocks, with `variables` added to the environment of each step."""
     with open(path, encoding="utf-8") as file:
         text = file.read()
     blocks = list(blocks_of(text))
@@ -238,6 +240,6 @@ def run_guide(path, ginnel):
     if network := directive(text, "network"):
         blocks.insert(0, network_steps(*network))
     with contextlib.ExitStack() as stack:
-        runner = GuideRunner(text, ginnel, stack)
+        runner = GuideRunner(text, ginnel, stack, variables)
         for steps in blocks:
             runner.follow(steps)
