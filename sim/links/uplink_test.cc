@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::size_t kFiber = 0, kLte = 1;
 constexpr Nanoseconds kPauseMax = 1200ms;  // twice that of MPTCP
-constexpr std::int64_t kStandbyBytesPerDayMax = 3'000'000;
+constexpr std::int64_t kStandbyBytesPerDayMax = 3'000'000, kMeteredBytesPerDayMax = 1'000'000;
 
 class Uplinks : public ::testing::TestWithParam<int>, Workload {
  protected:
@@ -74,6 +74,23 @@ class Uplinks : public ::testing::TestWithParam<int>, Workload {
     if (ways & 2) lines_[index].down.loss = 1;
   }
   std::size_t selected() { return network_.node(alice_)->local_endpoints().selected_uplink(); }
+
+  void set_metered(bool is_metered) {
+    auto uplinks = network_.node(alice_)->local_endpoints().uplinks();
+    uplinks[kLte].is_metered = is_metered;
+    network_.node(alice_)->set_uplinks(world_.now(), uplinks);
+  }
+  // Returns the percentage of the bytes that LTE carries while the fiber drops out for 1 s in 10.
+  std::int64_t standby_percent_with_dropouts() {
+    lines_[kFiber].bytes = lines_[kLte].bytes = 0;
+    for (int i = 0; i < 12; ++i) {
+      cut(kFiber);
+      world_.call_at(world_.now() + 1s, [&](World&) { heal(kFiber); });
+      EXPECT_LE(chat(10s) / 1ms, kPauseMax / 1ms) << "dropout " << i;
+    }
+    const std::size_t total = lines_[kFiber].bytes + lines_[kLte].bytes;
+    return record("standby_percent", static_cast<std::int64_t>(100 * lines_[kLte].bytes / total));
+  }
 
   // Sends messages both ways. Returns the longest gap between deliveries in either direction.
   Nanoseconds chat(Nanoseconds time, Nanoseconds interval = 50ms) {
@@ -270,6 +287,116 @@ TEST_P(Uplinks, StandbyIsCheapBesideStallingUplink) {
     EXPECT_LT(standby_bytes_per_day(5min, 2s), kStandbyBytesPerDayMax) << period / 1ms;
   }
   EXPECT_EQ(switches_, 0);
+}
+
+TEST_P(Uplinks, UnmeteredStandbyKeepsTheTrafficBetweenDropouts) {
+  EXPECT_GE(standby_percent_with_dropouts(), 70);
+}
+
+TEST_P(Uplinks, MeteredStandbyCarriesTrafficOnlyAroundDropouts) {
+  set_metered(true);
+  EXPECT_LE(standby_percent_with_dropouts(), 25);
+}
+
+// However often the fiber has failed, the traffic returns once a probe has found it working.
+TEST_P(Uplinks, MeteredStandbyIsLeftSoonAfterAnyOutage) {
+  set_metered(true);
+  const node::IdleTracker& idle = network_.node(alice_)->idle();
+  for (int fault = 0; fault < 8; ++fault) {
+    const Nanoseconds outage = rng_.between(100ms, rng_.chance(0.5) ? 1s : 8s);
+    cut(kFiber);
+    EXPECT_LE(chat(outage) / 1ms, kPauseMax / 1ms) << "fault " << fault;
+    EXPECT_EQ(idle.is_metered(), selected() == kLte);
+    heal(kFiber);
+    chat(outage / 2 + 2s);  // the probes have backed off
+    ASSERT_EQ(selected(), kFiber) << "fault " << fault << " of " << outage / 1ms << " ms";
+    EXPECT_FALSE(idle.is_metered());
+    chat(rng_.between(2s, 6s));
+  }
+}
+
+TEST_P(Uplinks, MeteredStandbyIsLeftSoonAfterTheRouteReturns) {
+  set_metered(true);
+  node::Node& alice = *network_.node(alice_);
+  const auto both = alice.local_endpoints().uplinks();
+  for (int i = 0; i < 4; ++i) {
+    alice.set_uplinks(world_.now(), {both[kLte]});
+    chat(1s);
+    EXPECT_TRUE(alice.idle().is_metered());
+    alice.set_uplinks(world_.now(), both);
+    chat(5s);
+    ASSERT_EQ(selected(), kFiber) << i;
+  }
+}
+
+TEST_P(Uplinks, MeteredStandbyReplacesUselessUplinkButNotSlowOne) {
+  set_metered(true);
+  set(kFiber, {200ms});
+  chat(10s, 200ms);  // the sudden delay looks like an outage
+  switches_ = 0;
+  chat(40s, 200ms);
+  EXPECT_EQ(selected(), kFiber);
+  EXPECT_EQ(switches_, 0);
+  for (const Direction bad : {Direction{5ms, 0, 300}, Direction{700ms}, Direction{5ms, 0.4}}) {
+    set(kFiber, bad);
+    chat(30s, 200ms);
+    int seconds_on_lte = 0;
+    for (int second = 0; second < 60; ++second) {
+      chat(1s, 200ms);
+      seconds_on_lte += selected() == kLte;
+    }
+    EXPECT_GE(seconds_on_lte, 48) << bad.loss << " " << bad.bytes_max;
+    heal(kFiber);
+    ASSERT_TRUE(network_.wait(16min, [&] { return selected() == kFiber; }, 1s));
+    chat(10s, 1s);
+  }
+}
+
+TEST_P(Uplinks, UplinkThatFailsWheneverItIsUsedIsDampedDespiteMetering) {
+  set_metered(true);
+  wan(kFiber).up.set_model([this](Instant now, std::size_t) {
+    return selected() == kFiber ? std::nullopt : std::optional(now + 5ms);
+  });
+  chat(90s, 200ms);
+  EXPECT_LE(switches_, 7);
+}
+
+TEST_P(Uplinks, IdleProfileFollowsTheSelectedUplink) {
+  using node::IdleTracker;
+  node::Node& alice = *network_.node(alice_);
+  const auto idle_heartbeat = [&] {
+    world_.run_for(3min);
+    EXPECT_TRUE(alice.hub_client().has_online_hub());
+    return alice.idle().heartbeat();
+  };
+  set_metered(true);
+  EXPECT_EQ(idle_heartbeat(), IdleTracker::kDefault.heartbeat);
+  cut(kFiber);
+  EXPECT_EQ(idle_heartbeat(), IdleTracker::kMetered.heartbeat);
+  set_metered(false);
+  EXPECT_EQ(idle_heartbeat(), IdleTracker::kDefault.heartbeat);
+  alice.change_settings({.metered = true});
+  EXPECT_EQ(idle_heartbeat(), IdleTracker::kMetered.heartbeat);
+  for (const path::UplinkStatus& status : alice.uplinks(world_.now()))
+    EXPECT_TRUE(status.uplink.is_metered);
+}
+
+// The bytes include the IP and UDP headers, in both directions.
+TEST_P(Uplinks, IdleMeteredStandbyStaysWithin1MegabyteADay) {
+  network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
+  const auto bytes_per_day = [&](const std::string& name) {
+    world_.run_for(2min);
+    lines_[kLte].bytes = 0;
+    world_.run_for(30min);
+    return record(name, static_cast<std::int64_t>(lines_[kLte].bytes) * (24h / 30min));
+  };
+  EXPECT_LT(bytes_per_day("unmetered"), kStandbyBytesPerDayMax);
+  set_metered(true);
+  EXPECT_LE(bytes_per_day("metered"), kMeteredBytesPerDayMax);
+  set(kFiber, {5ms, 0.01});
+  EXPECT_LE(bytes_per_day("beside_lossy_uplink"), kMeteredBytesPerDayMax);
+  cut(kFiber);
+  EXPECT_LE(chat(3s) / 1ms, kPauseMax / 1ms) << "the standby was not ready";
 }
 
 // Most hole punching probes are lost by design, and they leave gaps in the packet counter.

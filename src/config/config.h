@@ -116,6 +116,7 @@ struct Config {
   } paths;
   struct Uplinks {
     std::vector<std::string> exclude;  // interface names; a trailing * matches any suffix
+    std::vector<std::string> metered;  // likewise
     bool bypass_vpn = false;
     bool copies = false;
     std::uint64_t copy_rate = defaults::kCopyRate;  // bits per second; 0 is unlimited

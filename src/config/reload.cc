@@ -12,6 +12,7 @@ struct ReloadableKey {
 
 constexpr ReloadableKey kReloadableKeys[] = {
     {"network.allow", [](Config& c, const Config& f) { c.network.allow = f.network.allow; }},
+    {"network.metered", [](Config& c, const Config& f) { c.network.metered = f.network.metered; }},
     {"network.retain", [](Config& c, const Config& f) { c.network.retain = f.network.retain; }},
     {"network.resolve_timeout",
      [](Config& c, const Config& f) { c.network.resolve_timeout = f.network.resolve_timeout; }},

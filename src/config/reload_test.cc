@@ -20,6 +20,15 @@ TEST(Reload, AppliesReloadableKeysAndListsOthers) {
   EXPECT_EQ(running.config.tun.mtu, 1392);
 }
 
+TEST(Reload, AppliesMetering) {
+  LoadedConfig running = load("");
+  const ReloadPlan plan =
+      apply_reload(running, load("[network]\nmetered = true\n[uplinks]\nmetered = [\"wwan*\"]\n"));
+  EXPECT_THAT(plan.changed, ElementsAre("network.metered", "uplinks.metered"));
+  EXPECT_TRUE(running.config.network.metered);
+  EXPECT_THAT(running.config.uplinks.metered, ElementsAre("wwan*"));
+}
+
 TEST(Reload, AppliesRepairAndRelayLimits) {
   LoadedConfig running = load("[hub]\n");
   const ReloadPlan plan = apply_reload(

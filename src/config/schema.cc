@@ -395,6 +395,8 @@ std::span<const Key> keys() {
                                     {"fastest", path::Preference::kFastest}}),
       Key{"uplinks.exclude", KeyType::kStringList, "[]",
           [](Config& c, const Value& v) { return assign_interfaces(c.uplinks.exclude, v); }},
+      Key{"uplinks.metered", KeyType::kStringList, "[]",
+          [](Config& c, const Value& v) { return assign_interfaces(c.uplinks.metered, v); }},
       boolean_key("uplinks.bypass_vpn", [](Config& c) { return &c.uplinks.bypass_vpn; }),
       boolean_key("uplinks.copies", [](Config& c) { return &c.uplinks.copies; }),
       Key{"uplinks.copy_rate", KeyType::kString, toml_string(format_rate(defaults::kCopyRate)),

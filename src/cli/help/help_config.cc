@@ -59,8 +59,7 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{
         "network.lan_discovery",
         "Find members on the LAN by broadcast (UDP port 7699) while no hub is reachable."},
-    KeyDescription{"network.metered",
-                   "On a peer, minimizes idle traffic. While idle, it notices outages later."},
+    KeyDescription{"network.metered", "Treats every uplink as metered; see uplinks.metered."},
     KeyDescription{"network.resolve_timeout",
                    "How long a message waits for an unknown peer name to appear, up to 10m."},
     KeyDescription{"network.retain",
@@ -139,6 +138,10 @@ constexpr std::array kKeyDescriptions = {
                    "its own limit, which is the same but at most 500."},
     KeyDescription{"uplinks.exclude",
                    "Interfaces that carry no traffic to hubs or peers, such as eth1 or wwan*."},
+    KeyDescription{"uplinks.metered",
+                   "Interfaces that are billed by volume, such as wwan*. As a backup, one is used "
+                   "only while it is needed. While it is in use, a peer minimizes idle traffic, "
+                   "and notices outages later."},
     KeyDescription{"uplinks.bypass_vpn",
                    "Allows failover to other uplinks while another VPN has a default route."},
     KeyDescription{"uplinks.copies",

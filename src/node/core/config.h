@@ -84,6 +84,7 @@ struct Settings {
   // Identifies a set of unreadable records that does not make the node deny all traffic. The
   // message of RecordService::incompleteness() has the value.
   std::string ignore_unreadable{};
+  bool metered = false;  // every uplink is; see IdleTracker::is_metered()
   bool copies = false;                                // see CopyManager
   std::uint64_t copy_rate = defaults::kCopyRate / 8;  // bytes per second; more than 0
 };
@@ -97,9 +98,8 @@ struct Config : Settings {
   bool peer_relay = false;       // ignored on hubs
   bool is_peer_relay() const { return peer_relay && !hub; }
   Nanoseconds hub_heartbeat = 2s;
-  bool metered = false;  // see IdleTracker
-  bool repair = true;    // link repair for IP packets on lossy paths
-  bool tcp = false;      // the driver supports TCP fallback
+  bool repair = true;  // link repair for IP packets on lossy paths
+  bool tcp = false;    // the driver supports TCP fallback
   // WireGuard's REKEY_AFTER_TIME; tests rekey each second.
   Nanoseconds rekey_after = 120s;
   // Peers allowed in addition to the configured hubs. If unset, any valid certificate is accepted.

@@ -280,7 +280,7 @@ void Messaging::check_peer_timeout(Instant now, Session& session) {
 bool Messaging::needs_eager_probe(Instant now, Session& session) {
   if (session.messages.eager_ticks == 0) return false;
   --session.messages.eager_ticks;
-  return !config_.metered && session.is_ready() && session.uses_path(kSocket) &&
+  return !idle_.is_metered() && session.is_ready() && session.uses_path(kSocket) &&
          session.last_activity() < now - PeerTimeout::kTickInterval / 2 && has_callers(session);
 }
 

@@ -438,6 +438,8 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   size += messages.size();
   const bool has_payload = has_session_traffic(out.subspan(hello_size, size - hello_size));
   if (has_payload) session.mark_used(now);
+  // The flag only affects how the peer sends streams, so an unused session is spared the HELLO.
+  if (has_payload) session.hello.set_metered(now, idle_.is_metered());
   if (size < kFramesMax)
     size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);
   if (size > 0 && session.link()) size += session.link()->write_ack(now, rest(kFramesMax));
@@ -465,12 +467,12 @@ std::size_t PacketBuilder::write_queued_frames(Session& session, Bytes out) {
 }
 
 std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out) {
+  session.hello.set_metered(now, idle_.is_metered());
   wire::Hello hello = session.hello.next_hello(now);
   // A session is bound to an Id only if the directory has the peer's certificate.
   if (session.id) hello.certificate_accepted = true;
   hello.version_min = requirement_of(records_.level()).wire_version;
   if (!config_.has_ip_stack) hello.features |= wire::kNoIpStack;
-  if (config_.metered) hello.features |= wire::kMetered;
   hello.chain = self_.chain;
   hello.records_digest = records_.digest();
   if (session.is_to_hub() || (session.id && session.id->is_hub()))

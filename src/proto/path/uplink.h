@@ -14,6 +14,7 @@ struct Uplink {
   // The addresses of each family that has a default route here, preferred source first. The driver
   // sends a datagram through the uplink that has its source address.
   std::vector<Address> addresses;
+  bool is_metered = false;
 
   // Returns nullopt if the uplink does not serve the family of `to`.
   std::optional<Address> source_for(const Address& to) const {

@@ -65,6 +65,7 @@ node::Settings settings_of(const config::Config& config) {
           .relay_rate = relay_rate_of(config),
           .prefer = config.paths.prefer,
           .ignore_unreadable = config.network.ignore_unreadable,
+          .metered = config.network.metered,
           .copies = config.uplinks.copies,
           .copy_rate = config.uplinks.copy_rate == 0 ? UINT32_MAX : config.uplinks.copy_rate / 8};
 }
@@ -206,7 +207,6 @@ node::Config Engine::core_config() const {
   out.window_budget_bytes = window_budget_for_memory(io::memory_limit_bytes());
   out.watch_limit = config.network.watch_limit;
   out.hub_heartbeat = config.network.heartbeat.value_or(out.hub_heartbeat);
-  out.metered = config.network.metered;
   out.allow = config.network.allow;
   out.connect_eagerly = config.network.connect == config::Connect::kEager;
   out.stop_without_hubs = config.network.when_hubs_lost == config::WhenHubsLost::kStop;

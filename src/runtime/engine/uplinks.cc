@@ -176,6 +176,7 @@ void UplinkFinder::add_to(HostUplinks& out, const io::Interface* vpn) {
     }
     auto uplink = std::ranges::find(out.usable, link->name, &path::Uplink::name);
     if (uplink == out.usable.end()) uplink = out.usable.insert(uplink, {link->name, {}});
+    uplink->is_metered = io::matches_interface(options_.settings.metered, link->name);
     for (const auto& [address, egress] : sources) {
       uplink->addresses.push_back(address);
       if (overrides_kernel || link->index != best) out.rules.by_source[address] = egress;

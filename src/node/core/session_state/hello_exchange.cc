@@ -15,6 +15,14 @@ void HelloExchange::start(Instant now) {
   deadline_ = now + timeout_;
 }
 
+void HelloExchange::set_metered(Instant now, bool is_metered) {
+  if (is_metered == is_metered_ || (sent_ > 0 && (challenging_ || !is_complete()))) return;
+  is_metered_ = is_metered;
+  if (!is_complete()) return;
+  sent_ = 0;
+  challenge(now);
+}
+
 HelloExchange::Epoch HelloExchange::classify(std::uint64_t epoch, Instant key_pair_created) const {
   if (peer_epoch_ == 0) return Epoch::kFirst;
   if (epoch == peer_epoch_) return Epoch::kSame;
@@ -57,6 +65,7 @@ wire::Hello HelloExchange::next_hello(Instant now) {
   hello.certificate_accepted = we_accepted_peer_;
   hello.reply_requested = !peer_accepted_us_ || challenging_;
   hello.epoch = own_epoch_;
+  if (is_metered_) hello.features |= wire::kMetered;
   return hello;
 }
 

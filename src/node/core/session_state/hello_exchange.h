@@ -36,6 +36,11 @@ class HelloExchange {
     retry_.start(now);
   }
 
+  // Sets the flag kMetered of the local HELLOs, and repeats the exchange if the peer has the old
+  // value. Does nothing while a HELLO is unanswered, since the reply would not show which value has
+  // arrived, so call it regularly.
+  void set_metered(Instant now, bool is_metered);
+
   // Call before accept(). Every incarnation needs a new handshake, so they are ordered by the
   // creation time of the key pair that carried the HELLO, not by epoch.
   Epoch classify(std::uint64_t epoch, Instant key_pair_created) const;
@@ -98,6 +103,7 @@ class HelloExchange {
   Instant key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;
+  bool is_metered_ = false;
   bool is_peer_metered_ = false;
   bool challenging_ = false;
   bool send_once_ = false;

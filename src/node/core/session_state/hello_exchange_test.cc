@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/rng.h"
+
 namespace ginnel::node {
 namespace {
 
@@ -22,6 +24,32 @@ TEST(HelloExchange, OrdersIncarnationsByKeyPair) {
   EXPECT_EQ(exchange.classify(7, kFirstKeys + 1s), Epoch::kSame);
   EXPECT_EQ(exchange.classify(8, kFirstKeys + 1s), Epoch::kNewer);
   EXPECT_EQ(exchange.classify(6, kFirstKeys + 1s), Epoch::kNewer);
+}
+
+TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
+  Rng rng = Rng::from_seed(1);
+  HelloExchange own(1), peer(2);
+  Instant now = kFirstKeys;
+  own.start(now);
+  peer.start(now);
+  const auto run = [&](int steps, bool is_metered, double loss) {
+    for (; steps > 0; --steps, now += 300ms) {
+      own.set_metered(now, is_metered);
+      for (const auto& [from, to] : {std::pair(&own, &peer), std::pair(&peer, &own)}) {
+        if (!from->is_due(now)) continue;
+        const wire::Hello hello = from->next_hello(now);
+        if (!rng.chance(loss)) to->accept(now, hello, kFirstKeys);
+      }
+    }
+  };
+  for (int round = 0; round < 200; ++round) {
+    bool is_metered = false;
+    for (int change = 0; change < 3; ++change) run(2, is_metered = rng.chance(0.5), 0.5);
+    run(10, is_metered, 0);
+    ASSERT_EQ(peer.is_peer_metered(), is_metered) << round;
+    ASSERT_TRUE(own.is_complete() && peer.is_complete());
+    ASSERT_FALSE(own.next_timeout() || peer.next_timeout());
+  }
 }
 
 TEST(HelloExchange, HelloUnderOlderKeyPairIsStale) {

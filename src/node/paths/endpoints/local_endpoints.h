@@ -35,6 +35,7 @@ class LocalEndpoints : Component {
   void set_uplinks(std::vector<path::Uplink> uplinks, std::size_t selected) {
     uplinks_ = std::move(uplinks);
     selected_uplink_ = selected;
+    idle_.set_uplink_metered(!uplinks_.empty() && uplinks_[selected].is_metered);
   }
   const std::vector<path::Uplink>& uplinks() const { return uplinks_; }
   // Returns true if packets to `to` follow a default route.

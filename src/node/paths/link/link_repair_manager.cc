@@ -102,7 +102,7 @@ PeerLink& LinkRepairManager::use_link(Instant now, Session& session,
                                              &sessions_.window_budget());
   }
   repair.link->set_overhead_max(config_.overhead_max);  // it may have been reloaded
-  const bool is_metered = config_.metered || session.hello.is_peer_metered();
+  const bool is_metered = idle_.is_metered() || session.hello.is_peer_metered();
   repair.link->allow_tail_fec(config_.repair && !is_metered);
   if (session.is_managed() && !repair.next_review) repair.next_review = now + 1s;
   return *repair.link;

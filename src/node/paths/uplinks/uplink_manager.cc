@@ -7,7 +7,7 @@
 namespace ginnel::node {
 namespace {
 
-// A standby may be metered, so it must be much better.
+// The host prefers its first uplink for a reason, so a standby must be much better.
 constexpr path::Policy kUplinkPolicy{path::Policy::Override{{0.5, 100ms}, {0.7, 50ms}}};
 constexpr Nanoseconds kUplinkTick = 50ms, kIdleUplinkTick = 500ms;
 constexpr Nanoseconds kBusyProbeInterval = 200ms, kStandbyProbeInterval = 30s;
@@ -21,6 +21,12 @@ constexpr Nanoseconds kUplinkTrial = 5s;
 constexpr TokenBucket kProbeBursts{6, 20min}, kEarlyProbes{120, 1min};
 // Each probe goes to two hubs, so that the loss of one does not count against the uplink.
 constexpr std::size_t kProbedHubs = 2;
+constexpr Nanoseconds kMeteredProbeInterval = 90s;  // within the monitor's window for loss
+// Added to the RTT of a metered backup. With kUplinkPolicy, even a geostationary link then keeps
+// the traffic, but one that loses half of the probes does not.
+constexpr Nanoseconds kMeteredCost = 500ms;
+// An uplink that fails sooner after it is selected has not been worth the pause.
+constexpr Nanoseconds kUsefulUptime = 2s;
 
 // The end of the random transaction id.
 std::uint64_t probe_id(ConstBytes stun_message) {
@@ -46,7 +52,7 @@ bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) 
   }
   const bool has_moved = !config_.hub && !before.empty() && !uplinks.empty() &&
                          before[selected_].name != uplinks[selected].name;
-  if (has_moved) entries_[selected_].hold.extend(now);
+  if (has_moved) hold_down_selected(now, uplinks[selected], /*is_outage=*/true);
   for (std::size_t i = 0; i < before.size(); ++i) withdrawn_[before[i].name] = entries_[i].hold;
   entries_ = std::move(next);
   selected_ = selected;
@@ -54,6 +60,33 @@ bool UplinkManager::set_uplinks(Instant now, std::vector<path::Uplink> uplinks) 
   local_endpoints_.set_uplinks(std::move(uplinks), selected);
   if (has_moved) move_to(now, selected, path::Verdict::kFailover);
   return has_moved;
+}
+
+// --- metering
+
+bool UplinkManager::is_metered(std::size_t index) const {
+  return config_.metered || local_endpoints_.uplinks()[index].is_metered;
+}
+
+// Returns true if the uplink is metered, and the host prefers one that is not.
+bool UplinkManager::is_metered_backup(std::size_t index) const {
+  for (std::size_t i = 0; i < index; ++i) {
+    if (!is_metered(i)) return is_metered(index);
+  }
+  return false;
+}
+
+// A hold-down saves the pause of the next failure, but on a metered uplink it is paid for in bytes.
+// The traffic therefore returns as soon as an outage is over. Probes do not show the end of other
+// faults, such as an uplink that answers them and fails under load, so those are still held down.
+void UplinkManager::hold_down_selected(Instant now, const path::Uplink& next, bool is_outage) {
+  Entry& entry = entries_[selected_];
+  const bool was_useful = now - entry.monitor.silence(now) - selected_at_ >= kUsefulUptime;
+  if (is_outage && was_useful && next.is_metered && !is_metered(selected_)) {
+    entry.hold = {};
+  } else {
+    entry.hold.extend(now);
+  }
 }
 
 // --- evidence
@@ -212,6 +245,10 @@ path::Option UplinkManager::option(Instant now, std::size_t index) const {
                    static_cast<int>(index), now < entry.hold.until};
   out.is_settling = index != selected_ && !entry.hold.is_forgotten(now) &&
                     now - entry.contender_since.value_or(now) < kUplinkTrial;
+  if (out.quality && is_metered_backup(index)) {
+    out.quality->rtt += kMeteredCost;
+    out.quality->high_rtt += kMeteredCost;
+  }
   return out;
 }
 
@@ -253,7 +290,8 @@ bool UplinkManager::handle_timeout(Instant now) {
     const bool is_at_fault = selected_ > 0 ||
                              explanation_.last_change != path::Verdict::kFailover ||
                              current.monitor.last_received() > selected_at_;
-    if (is_at_fault && verdict != path::Verdict::kPreferredUp) current.hold.extend(now);
+    if (is_at_fault && verdict != path::Verdict::kPreferredUp)
+      hold_down_selected(now, local_endpoints_.uplinks()[index], state(now) == State::kSilent);
     move_to(now, index, verdict);
     return true;
   }
@@ -284,6 +322,8 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   Entry& entry = entries_[index];
   const Entry& current = entries_[selected_];
   const auto last_probe = entry.monitor.last_probe();
+  const Nanoseconds longest =
+      index > selected_ && is_metered(index) ? kMeteredProbeInterval : kStandbyProbeInterval;
   // Silence on the selected uplink calls for a probe on the others, and their answers for one on
   // it.
   const auto has_answered = [&](const Entry& other) { return other.confirmed_at > last_probe; };
@@ -296,9 +336,8 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   // An overdue uplink is probed quickly at first, and then with exponential backoff. One that is
   // preferred to the selected uplink is checked more often, since the traffic should return to it.
   if (is_overdue(now, entry, kUplinkTick) || entry.ignores_probes) {
-    const int doublings = std::clamp((entry.monitor.unanswered() - 8) / 3, 0, 10);
-    return std::min(kUplinkTick * (1 << doublings),
-                    kStandbyProbeInterval / (index > selected_ ? 1 : 3));
+    const int doublings = std::clamp((entry.monitor.unanswered() - 8) / 3, 0, 11);
+    return std::min(kUplinkTick * (1 << doublings), longest / (index > selected_ ? 1 : 3));
   }
   // A transfer falls silent whichever direction fails.
   const bool has_paused = received_at_ > last_probe && received_at_ <= now - kUplinkTick &&
@@ -307,7 +346,7 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   if (entry.contender_since && now >= entry.burst_until &&
       (index < selected_ || kProbeBursts.try_consume(now, entry.bursts_full_at)))
     entry.burst_until = now + kUplinkTrial + 1s;
-  return now < entry.burst_until ? kBusyProbeInterval : kStandbyProbeInterval;
+  return now < entry.burst_until ? kBusyProbeInterval : longest;
 }
 
 // Returns the hub's endpoints that the uplink may reach, the most promising first.
@@ -420,6 +459,7 @@ std::vector<path::UplinkStatus> UplinkManager::status(Instant now) const {
     const path::PathMonitor& monitor = entries_[i].monitor;
     path::UplinkStatus& status = out.emplace_back();
     status = {local_endpoints_.uplinks()[i], i == selected_, {}, monitor.rtt(), monitor.loss(now)};
+    status.uplink.is_metered = is_metered(i);
     if (!is_enabled() || (!monitor.last_received() && monitor.silence(now) < monitor.kTimeout))
       continue;
     status.is_alive = i == selected_ ? state(now) == State::kConnected

@@ -65,6 +65,9 @@ class UplinkManager : Component {
     bool ignores_probes = false;  // a hub session works, so UDP is blocked
   };
   bool is_enabled() const { return entries_.size() > 1 && !config_.hub; }
+  bool is_metered(std::size_t index) const;
+  bool is_metered_backup(std::size_t index) const;
+  void hold_down_selected(Instant now, const path::Uplink& next, bool is_outage);
   bool is_busy(Instant now) const;
   bool is_overdue(Instant now, const Entry& entry, Nanoseconds by) const;
   void handle_response(Instant now, std::uint64_t id);

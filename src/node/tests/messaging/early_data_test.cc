@@ -177,6 +177,15 @@ TEST_F(EarlyDataTest, MeteredReceiverGetsNoRepairs) {
   EXPECT_GE(short_downloads().rtts, 1.8);
 }
 
+TEST_F(EarlyDataTest, SenderLearnsWhenTheReceiversUplinkIsMetered) {
+  start_peers();
+  loss_ = 0.03;
+  for (const bool is_metered : {true, false, true}) {
+    alice_->node->set_uplinks(wire_.now(), {{"wwan0", {}, is_metered}});
+    EXPECT_EQ(short_downloads().rtts >= 1.8, is_metered);
+  }
+}
+
 TEST_F(EarlyDataTest, ResponseDoesNotWaitForTheFirstWindowUpdate) {
   start_peers();
   download(3'000'000);
