@@ -1,6 +1,7 @@
 // The hub, route and event lists.
 import { byId, h, patch } from "./dom.js";
-import { stateBadge, tag } from "./components.js";
+import { small, stateBadge, tag } from "./components.js";
+import { bytesText } from "./format.js";
 
 const MEMBER_EVENT_TEXT = {
   join: "joined", update: "changed its tags", alive: "recovered", leave: "left",
@@ -22,6 +23,14 @@ function hubsCard({ hubs, witnesses = [], master, provisional }) {
     [...hubs, ...witnesses].map((hub) => item(hub.name ?? "unknown", [address(hub), tag(hub.role)], hub.state)));
 }
 
+const uplinksCard = (uplinks) =>
+  card("Uplinks", "bytes of all programs", uplinks.map(({ name, state, metered, rx_bytes, tx_bytes, reason }) =>
+    item(name, [
+      tx_bytes != null && `sent ${bytesText(tx_bytes)}, received ${bytesText(rx_bytes)}`,
+      metered && tag("metered"),
+      small(reason),
+    ], state)));
+
 const routesCard = (routes) =>
   card("Routes", "", routes.map(({ range, via, state, note }) =>
     item(range, [via && `via ${via}`, h("small", {}, note)], state)));
@@ -40,6 +49,7 @@ function eventItem(event) {
 
 export function renderLists({ status, matches }, { events }) {
   patch(byId("hubs"), hubsCard(status));
+  patch(byId("uplinks"), status.uplinks?.length > 0 && uplinksCard(status.uplinks));
   patch(byId("routes"), status.routes?.length > 0 && routesCard(status.routes));
   patch(byId("events"), events.filter((event) => event.time && matches(eventText(event))).map(eventItem));
 }

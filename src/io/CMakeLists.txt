@@ -11,7 +11,8 @@ else()
   set(platform_sources
     linux/as_owner.cc
     linux/child_process.cc linux/clock.cc linux/disk.cc linux/entropy.cc linux/file.cc
-    linux/file_watch.cc linux/fork_guard.cc linux/local_socket.cc linux/netlink.cc
+    linux/file_watch.cc linux/fork_guard.cc linux/interface_counters.cc
+    linux/local_socket.cc linux/netlink.cc
     linux/netlink_message.cc linux/network_monitor.cc linux/network_parse.cc
     linux/open_untrusted.cc linux/path.cc
     linux/poller.cc linux/port_owner.cc linux/private_socket.cc linux/privileges.cc linux/process.cc

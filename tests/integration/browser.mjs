@@ -118,6 +118,7 @@ await check("links between other nodes agree with map --json", () => eventually(
 await check("Master, members, events and rate history", () => eventually(async () => {
   ok((await texts("#hubs header"))[0].includes(`${query("status").master.name} is Master`));
   match((await texts("#nodes"))[0], /app=postgres/);
+  match((await texts("#uplinks li"))[0], /sent .*B, received .*B/);
   match((await texts("#events"))[0], /bob is online/);
   match((await texts("#nodes tr:has-text('nas') .chart"))[0], /up to .*bit/);
 }));
@@ -205,7 +206,7 @@ await check("keyboard navigation works, and updates preserve the focus", async (
   await assertOpens("ship");
   const stops = [];
   while (stops.length < 50 && stops.at(-1) !== "Metrics") stops.push(await press("Tab").then(focused));
-  deepEqual(stops.slice(-6), ["Events", "Hubs", "Routes", "Policy", "JSON", "Metrics"]);
+  deepEqual(stops.slice(-7), ["Events", "Hubs", "Uplinks", "Routes", "Policy", "JSON", "Metrics"]);
 });
 
 await check("HTML in tags and events is escaped", async () => {

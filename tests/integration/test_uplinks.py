@@ -202,6 +202,31 @@ def test_excluded_interface_carries_nothing(ginnel, near, excluded, other):
         assert lab.take_bytes(excluded) == 0
 
 
+def test_metering_is_reloaded_and_bytes_are_counted(ginnel):
+    with uplink_lab(ginnel) as lab:
+        def column(key):
+            return {uplink["name"]: uplink[key] for uplink in lab.alice.status()["uplinks"]}
+
+        assert column("metered") == {"eth0": False, "eth1": False}
+        configure(lab.alice, "network.metered", "true")
+        assert column("metered") == {"eth0": True, "eth1": True}
+        configure(lab.alice, "network.metered", "false")
+        configure(lab.alice, "uplinks.metered", '["wwan*", "eth1*"]')
+        wait_for("one metered uplink", lambda: column("metered") == {"eth0": False, "eth1": True})
+
+        lab.fail("eth0")
+        lab.wait_for_states(eth1="active")
+        near, far = connect(lab.alice, lab.bob)
+        with near, far:
+            near.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
+            upload = Flow(near, far)
+            wait_for("traffic", lambda: upload.received > SAMPLE_BYTES)
+            upload.finish(lab.ns)
+        sent, received = column("tx_bytes"), column("rx_bytes")
+        assert sent["eth1"] > upload.received > max(received["eth1"], sent["eth0"])
+        assert received["eth1"] > 0
+
+
 def test_nothing_leaks_to_an_excluded_interface_while_routes_change(ginnel):
     with uplink_lab(ginnel) as lab, tcp_traffic(lab) as flows:
         configure(lab.alice, "uplinks.exclude", '["eth1"]')

@@ -35,6 +35,8 @@ std::string rate_text(double bits_per_second) {
   return short_number(bits_per_second) + std::string(kUnits[unit]);
 }
 
+std::string volume_text(std::uint64_t bytes) { return rate_text(static_cast<double>(bytes)) + "B"; }
+
 std::string percent_text(double ratio) { return formatted(ratio * 100, 1) + "%"; }
 
 std::string age_text(double seconds) {

@@ -8,6 +8,7 @@ namespace ginnel::cli {
 
 std::string milliseconds_text(double seconds);  // "3.1ms", "41ms", "1.2s"
 std::string rate_text(double bits_per_second);  // "80k", "1.2M"
+std::string volume_text(std::uint64_t bytes);   // "80kB", "1.2MB"
 std::string percent_text(double ratio);         // "4.8%"
 std::string age_text(double seconds);           // "now", "42s", "2h", "3d4h"
 

@@ -103,13 +103,17 @@ std::string self_line(const doc::Self& self) {
   return out + "\n";
 }
 
-// A single uplink in use needs no mention.
+// A single uplink in use needs no mention, unless its bytes are billed.
 std::string uplink_lines(const std::vector<doc::Uplink>& uplinks) {
   std::string out;
   for (const doc::Uplink& uplink : uplinks) {
-    if (uplinks.size() == 1 && uplink.selected) break;
+    if (uplinks.size() == 1 && uplink.selected && !uplink.metered) break;
     out += "uplink " + uplink.name + "  " + uplink.state;
+    if (uplink.metered) out += "  metered";
     if (uplink.rtt) out += "  " + rtt_text(uplink.rtt);
+    if (uplink.tx_bytes && uplink.rx_bytes)
+      out +=
+          "  sent " + volume_text(*uplink.tx_bytes) + ", received " + volume_text(*uplink.rx_bytes);
     if (!uplink.reason.empty()) out += "  " + uplink.reason;
     out += "\n";
   }

@@ -32,6 +32,14 @@ TEST(Render, PrintsRawRatesWithoutTerminal) {
   EXPECT_NE(text.find("1200000"), std::string::npos);
   EXPECT_EQ(text.find('\x1b'), std::string::npos);
 }
+TEST(Render, StatusShowsASingleUplinkOnlyIfItIsMetered) {
+  doc::Status status = parse_status(R"({"uplinks":[{"name":"wwan0","state":"active",
+      "selected":true,"metered":true,"rx_bytes":5200000000,"tx_bytes":80000}]})");
+  EXPECT_THAT(render_status(status, {.now = kNow}),
+              testing::HasSubstr("uplink wwan0  active  metered  sent 80kB, received 5.2GB\n"));
+  status.uplinks[0].metered = false;
+  EXPECT_EQ(render_status(status, {.now = kNow}).find("wwan0"), std::string::npos);
+}
 TEST(Render, ColorsPreserveAlignment) {
   const doc::Status status = parse_status(golden("status.json"));
   std::string text = render_status(status, {.terminal = true, .color = true, .now = kNow});

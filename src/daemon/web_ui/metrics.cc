@@ -88,6 +88,16 @@ void add_uplinks(MetricsText& out, const doc::Status& status) {
   for (const auto& [name, uplink] : uplinks) {
     if (uplink->loss) out.add(*uplink->loss, {{"uplink", name}});
   }
+  out.family("uplink_metered", "1 if the uplink is metered.");
+  for (const auto& [name, uplink] : uplinks) out.add(uplink->metered, {{"uplink", name}});
+  out.family("uplink_received_bytes_total", "Bytes that the interface received, for any program.");
+  for (const auto& [name, uplink] : uplinks) {
+    if (uplink->rx_bytes) out.add(*uplink->rx_bytes, {{"uplink", name}});
+  }
+  out.family("uplink_sent_bytes_total", "Bytes that the interface sent, for any program.");
+  for (const auto& [name, uplink] : uplinks) {
+    if (uplink->tx_bytes) out.add(*uplink->tx_bytes, {{"uplink", name}});
+  }
 }
 
 void add_master(MetricsText& out, const doc::Status& status) {

@@ -83,11 +83,16 @@ TEST(Metrics, ANodeThatKeepsInventingSubjectsAddsFewSeriesAndHidesNothing) {
 
 TEST(Metrics, ShowsEachUsableUplink) {
   const std::string text = status_metrics(R"({"uplinks":[{"name":"eth0","state":"down"},
-      {"name":"eth1","state":"active","selected":true,"rtt":0.05},
+      {"name":"eth1","state":"active","selected":true,"rtt":0.05,
+       "metered":true,"rx_bytes":7,"tx_bytes":9},
       {"name":"wwan0","state":"unused"}]})");
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_up{uplink=\"eth0\"} 0\n"));
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_selected{uplink=\"eth1\"} 1\n"));
   EXPECT_THAT(text, HasSubstr("ginnel_uplink_rtt_seconds{uplink=\"eth1\"} 0.05\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_metered{uplink=\"eth0\"} 0\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_metered{uplink=\"eth1\"} 1\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_received_bytes_total{uplink=\"eth1\"} 7\n"));
+  EXPECT_THAT(text, HasSubstr("ginnel_uplink_sent_bytes_total{uplink=\"eth1\"} 9\n"));
   EXPECT_THAT(text, Not(HasSubstr("wwan0")));
 }
 

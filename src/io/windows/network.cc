@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <atomic>
 
+#include "io/interface_counters.h"
 #include "io/network_monitor.h"
 #include "io/network_reader.h"
 #include "io/sockets/native.h"
@@ -161,6 +162,9 @@ class IpHelperMonitor final : public NetworkMonitor {
 Result<std::unique_ptr<NetworkReader>, Error> NetworkReader::open() {
   return std::unique_ptr<NetworkReader>(new IpHelperReader);
 }
+
+// Only uplinks are counted, and none are listed here; see can_select_uplinks().
+std::map<std::string, InterfaceCounters> read_interface_counters() { return {}; }
 
 Result<std::unique_ptr<NetworkMonitor>, Error> NetworkMonitor::open() {
   auto wakeup = Wakeup::make();

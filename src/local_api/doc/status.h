@@ -164,11 +164,14 @@ struct Uplink {
   std::string name;
   std::string state;
   bool selected = false;
+  bool metered = false;
   std::vector<std::string> addresses;
   std::optional<Nanoseconds> rtt;
   std::optional<double> loss;
+  std::optional<std::uint64_t> rx_bytes;  // see io::InterfaceCounters
+  std::optional<std::uint64_t> tx_bytes;
   std::string reason;
-  GINNEL_FIELDS(name, state, selected, addresses, rtt, loss, reason)
+  GINNEL_FIELDS(name, state, selected, metered, addresses, rtt, loss, rx_bytes, tx_bytes, reason)
 };
 
 struct MasterSummary {

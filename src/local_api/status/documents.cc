@@ -110,6 +110,7 @@ std::vector<doc::Uplink> uplink_rows(const DaemonInfo& info) {
     out.push_back({.name = status.uplink.name,
                    .state = status.is_alive.value_or(true) ? role : "down",
                    .selected = status.is_selected,
+                   .metered = status.uplink.is_metered,
                    .rtt = status.rtt,
                    .loss = status.loss,
                    .reason = status.reason});
@@ -118,6 +119,12 @@ std::vector<doc::Uplink> uplink_rows(const DaemonInfo& info) {
   }
   for (const auto& [name, reason] : info.unused_uplinks)
     out.push_back({.name = name, .state = "unused", .reason = reason});
+  for (doc::Uplink& row : out) {
+    const auto counters = info.interface_counters.find(row.name);
+    if (counters == info.interface_counters.end()) continue;
+    row.rx_bytes = counters->second.rx_bytes;
+    row.tx_bytes = counters->second.tx_bytes;
+  }
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "io/interface_counters.h"
 #include "local_api/doc/status.h"
 #include "local_api/http/page.h"
 #include "local_api/status/traffic_rates.h"
@@ -21,7 +22,8 @@ struct DaemonInfo {
   portmap::Report port_mapping;
   std::vector<path::UplinkStatus> uplinks;
   std::map<std::string, std::string> unused_uplinks;  // the reason, by name
-  std::string web_ui_url;                             // empty if disabled
+  std::map<std::string, io::InterfaceCounters> interface_counters;
+  std::string web_ui_url;  // empty if disabled
   bool tun = false;
   std::optional<Error> tun_error;  // set if a wanted TUN device is unavailable
   // Address ranges, short names and ports that are already in use on this host.

@@ -226,6 +226,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
   out.port_mapping = engine.port_mapping();
   out.uplinks = engine.node().uplinks(io::now());
   out.unused_uplinks = engine.uplinks().unused;
+  out.interface_counters = io::read_interface_counters();
   out.warnings = warnings.active(io::now());
   if (const auto disk = engine.disk_error() ? engine.disk_error() : engine.metadata_error())
     out.warnings.push_back(
