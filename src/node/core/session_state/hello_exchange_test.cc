@@ -33,7 +33,7 @@ TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
   own.start(now);
   peer.start(now);
   const auto run = [&](int steps, bool is_metered, double loss) {
-    for (; steps > 0; --steps, now += 300ms) {
+    for (; steps > 0; --steps, now = now + 300ms) {
       own.set_metered(now, is_metered);
       for (const auto& [from, to] : {std::pair(&own, &peer), std::pair(&peer, &own)}) {
         if (!from->is_due(now)) continue;
