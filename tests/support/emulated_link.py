@@ -17,22 +17,15 @@ NEAR, FAR = "10.99.0.1", "10.99.0.2"
 serial = 0
 
 
-class EmulatedLink:
-    def __init__(self, program, *steps, seed=1, real_time=False, offloads=False):
-        global serial
-        serial += 1
-        prefix = f"gl{os.getpid()}x{serial}-"
-        self.near, self.far = Namespace(prefix + "near"), Namespace(prefix + "far")
-        self.peers = [SimpleNamespace(ns=self.near, name="peer", addresses=[NEAR])]
-        self.hubs = [SimpleNamespace(ns=self.far, name="hub", addresses=[FAR])]
+class LinkEmulator:
+    """Connects two existing namespaces. Each end is (namespace, address), and gets the device `wan`."""
+
+    def __init__(self, program, ends, *steps, seed=1, real_time=False, offloads=False):
         self.command = [program, f"--seed={seed}", *["--real-time"] * real_time, *["--offloads"] * offloads,
-                        f"{self.near.name}={NEAR}", f"{self.far.name}={FAR}", *steps]
+                        *(f"{ns.name}={address}" for ns, address in ends), *steps]
         self.emulator = None
 
     def __enter__(self):
-        for ns in (self.near, self.far):
-            call("ip", "netns", "add", ns.name)
-            ns.ip(["link set lo up"])
         self.emulator = subprocess.Popen(self.command, stdin=subprocess.PIPE,
                                          stdout=subprocess.PIPE, text=True)
         if self.emulator.stdout.readline() != "ready\n":
@@ -44,9 +37,6 @@ class EmulatedLink:
         self.emulator.stdin.close()  # the emulator exits on EOF
         self.emulator.wait()
         self.emulator.stdout.close()
-        terminate_processes([self.near, self.far])
-        for ns in (self.near, self.far):
-            call("ip", "netns", "del", ns.name, check=False)
 
     def configure(self, line):
         """Sends a command to the emulator and returns its response."""
@@ -60,3 +50,26 @@ class EmulatedLink:
     def report(self):
         """Returns the statistics since the previous report."""
         return json.loads(self.configure("report"))
+
+
+class EmulatedLink(LinkEmulator):
+    def __init__(self, program, *steps, **options):
+        global serial
+        serial += 1
+        prefix = f"gl{os.getpid()}x{serial}-"
+        self.near, self.far = Namespace(prefix + "near"), Namespace(prefix + "far")
+        self.peers = [SimpleNamespace(ns=self.near, name="peer", addresses=[NEAR])]
+        self.hubs = [SimpleNamespace(ns=self.far, name="hub", addresses=[FAR])]
+        super().__init__(program, [(self.near, NEAR), (self.far, FAR)], *steps, **options)
+
+    def __enter__(self):
+        for ns in (self.near, self.far):
+            call("ip", "netns", "add", ns.name)
+            ns.ip(["link set lo up"])
+        return super().__enter__()
+
+    def __exit__(self, *_):
+        super().__exit__()
+        terminate_processes([self.near, self.far])
+        for ns in (self.near, self.far):
+            call("ip", "netns", "del", ns.name, check=False)
