@@ -18,6 +18,10 @@ Args with_dir(const DemoNode& node, const Args& args) {
   return out;
 }
 
+std::string step_name(const Args& args) {
+  return args[0] == "ginnel" ? args[0] + " " + args[3] : args[0];
+}
+
 }  // namespace
 
 std::string ginnel_path() {
@@ -72,11 +76,16 @@ Result<std::string, Error> Console::ginnel(const DemoNode& node, const Args& arg
 }
 
 Result<std::string, Error> Console::run_program(const DemoNode& node, const Args& args) {
+  auto process = start_program(node, args);
+  if (!process) return Fail(process.error());
+  return foreground(*process, step_name(args));
+}
+
+Result<Process, Error> Console::start_program(const DemoNode& node, const Args& args) {
   show_command(args, "");
   auto process = Process::start(command(node, args));
-  const std::string step = args[0] == "ginnel" ? args[0] + " " + args[3] : args[0];
-  if (!process) return Fail(report_failure(step, process.error()));
-  return foreground(*process, step);
+  if (!process) return Fail(report_failure(step_name(args), process.error()));
+  return process;
 }
 
 Result<std::string, Error> Console::foreground(Process& process, std::string_view step) {

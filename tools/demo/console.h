@@ -45,6 +45,8 @@ class Console {
   Result<std::string, Error> ginnel(const DemoNode& node, const Args& args);
   // Like ginnel(), for any program.
   Result<std::string, Error> run_program(const DemoNode& node, const Args& args);
+  // Echoes and starts any program. The caller reads its output.
+  Result<Process, Error> start_program(const DemoNode& node, const Args& args);
   // Runs `ginnel ARGS > FILE`.
   Result<void, Error> ginnel_to_file(const DemoNode& node, const Args& args,
                                      const std::string& file);

@@ -5,6 +5,7 @@
 #include "io/fd.h"
 #include "tools/demo/console.h"
 #include "tools/demo/nat_lab.h"
+#include "tools/demo/ping_stream.h"
 #include "tools/demo/process.h"
 #include "tools/demo/transfer.h"
 
@@ -99,6 +100,18 @@ TEST(DemoTransfer, FormatsBitRate) {
   EXPECT_EQ(format_bit_rate(999.9e6), "999.9 Mbit/s");
   EXPECT_EQ(format_bit_rate(999.96e6), "1.0 Gbit/s");
   EXPECT_EQ(format_bit_rate(12.34e9), "12.3 Gbit/s");
+}
+
+TEST(DemoPingStream, CountsLostAndLatePings) {
+  PingStream stream;
+  EXPECT_EQ(stream.add_line("PING bob (10.66.0.3) 56(84) bytes of data."), 0u);
+  EXPECT_EQ(stream.add_line("64 bytes from 10.66.0.3: icmp_seq=1 ttl=64 time=0.412 ms"), 1u);
+  EXPECT_EQ(stream.add_line("From 10.66.0.2 icmp_seq=2 Destination Host Unreachable"), 0u);
+  EXPECT_EQ(stream.add_line("64 bytes from 10.66.0.3: icmp_seq=3 ttl=64 time=151 ms"), 3u);
+  EXPECT_EQ(stream.add_line("64 bytes from 10.66.0.3: icmp_seq=4 ttl=64 time=150 ms"), 4u);
+  EXPECT_EQ(stream.add_line("64 bytes from 10.66.0.3: icmp_seq=999 ttl=64 time=1 ms"), 0u);
+  EXPECT_EQ(stream.timeline().substr(0, 5), ".XX.X");
+  EXPECT_EQ(stream.summary(), "198 of 200 pings were lost or took over 150 ms");
 }
 
 TEST(DemoNatLab, GeneratesRulesForBothFilteringModes) {

@@ -18,7 +18,7 @@ constexpr std::string_view kUsage =
   hubs         three hubs elect a new Master when the current one is killed
   bad-link     a transfer over a lossy link, with and without link repair (needs root)
   triangle     two peers replace a slow, lossy direct path with a relay (needs root)
-  uplinks      a peer fails over to its second uplink and returns (needs root)
+  uplinks      one of a peer's two uplinks fails, without and with copies (needs root)
 )";
 
 }  // namespace

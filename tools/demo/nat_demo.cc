@@ -3,12 +3,16 @@
 #include <ginnel/id.h>
 
 #include <cstdio>
+#include <optional>
 #include <sstream>
 
 #include "tools/demo/transfer.h"
 
 namespace ginnel::demo {
 namespace {
+
+constexpr const char* kPingInterval = "0.02";  // seconds
+constexpr std::size_t kPingsBeforeCut = 75;    // copies start after about half a second
 
 std::string first_line(const std::string& text) { return text.substr(0, text.find('\n')); }
 // `output` mixes the Id on stdout with the messages on stderr.
@@ -51,7 +55,10 @@ Result<void, Error> NatDemo::run_uplinks() {
                     {&NatDemo::show_status, true},
                     {&NatDemo::upgrade_to_direct, true},
                     {&NatDemo::break_uplink, true},
-                    {&NatDemo::repair_uplink, false},
+                    {&NatDemo::repair_uplink, true},
+                    {&NatDemo::enable_copies, true},
+                    {&NatDemo::break_uplink, true},
+                    {&NatDemo::compare_cuts, false},
                     {&NatDemo::leave, false}});
 }
 
@@ -219,12 +226,51 @@ Result<void, Error> NatDemo::set_forwarding(bool enabled) {
       router, {"sysctl", "-qw", enabled ? "net.ipv4.ip_forward=1" : "net.ipv4.ip_forward=0"}));
 }
 
+// The pings stand for real-time traffic, such as video or remote control.
+Result<Process, Error> NatDemo::start_stream(const Args& options) {
+  // The replies are parsed, so they must not be translated.
+  Args args = {"env", "LC_ALL=C", "ping", "-n", "-i", kPingInterval};
+  args.insert(args.end(), options.begin(), options.end());
+  args.push_back(env_.bob.name);
+  return console_.start_program(env_.alice, args);
+}
+
 Result<void, Error> NatDemo::break_uplink() {
-  console_.heading("The router on eth0 silently drops everything");
-  if (auto result = set_forwarding(false); !result) return result;
-  const auto pings = console_.run_program(
-      env_.alice, {"ping", "-O", "-c", "8", "-i", "0.2", "-w", "15", env_.bob.name});
-  return pings ? await_uplink("eth1") : discard_value(pings);
+  console_.heading("While alice pings bob, the router on eth0 silently drops everything");
+  auto ping = start_stream({"-c", std::to_string(PingStream::kPings)});
+  if (!ping) return Fail(ping.error());
+  PingStream stream;
+  std::optional<Status> cut;
+  const auto exited =
+      ping->finish(console_.deadline_after(kCommandTimeout), [&](std::string_view line) {
+        if (stream.add_line(line) >= kPingsBeforeCut && !cut) cut = set_forwarding(false);
+      });
+  if (!exited) return Fail(console_.report_failure("ping", exited.error()));
+  if (!cut) return Fail(console_.report_failure("ping", {Errc::kInternal, "no replies", ""}));
+  if (!*cut) return *cut;
+  console_.print(stream.timeline() + "\n(" + stream.summary() + ", shown as X.)");
+  cuts_.push_back(stream);
+  return await_uplink("eth1");
+}
+
+Result<void, Error> NatDemo::enable_copies() {
+  console_.heading("Turn on copies: real-time packets now take both uplinks");
+  for (const Args& args : {Args{"config", "set", "uplinks.copies", "true"}, {"config", "reload"}}) {
+    if (const auto done = console_.ginnel(env_.alice, args); !done) return Fail(done.error());
+  }
+  // Only a steady stream is copied, so `why` has something to show only while this one runs.
+  const auto ping = start_stream({"-q"});
+  if (!ping) return Fail(ping.error());
+  return await_output({"why", "bob"}, "copied over eth1");
+}
+
+Result<void, Error> NatDemo::compare_cuts() {
+  console_.heading("The same failure, without and with copies");
+  console_.print("failover  " + cuts_.front().summary());
+  console_.print("copies    " + cuts_.back().summary());
+  console_.print(
+      "(Failover must first detect the failure. A copy is already on its way, through the hub.)");
+  return {};
 }
 
 Result<void, Error> NatDemo::repair_uplink() {
@@ -234,15 +280,22 @@ Result<void, Error> NatDemo::repair_uplink() {
 }
 
 Result<void, Error> NatDemo::await_uplink(const std::string& name) {
+  return await_output({"status"}, "uplink " + name + "  active");
+}
+
+// Repeats one of alice's commands until its output contains `text`, and then shows it.
+Result<void, Error> NatDemo::await_output(const Args& args, const std::string& text) {
+  Args command = {"ginnel", "--dir", env_.alice.name};
+  command.insert(command.end(), args.begin(), args.end());
   for (int second = 0; second < 120; ++second) {
+    const auto output = console_.capture(env_.alice, command);
+    if (output && output->find(text) != std::string::npos)
+      return discard_value(console_.ginnel(env_.alice, args));
     const auto pings = console_.capture(env_.alice, {"ping", "bob", "-c", "5", "-i", "0.25"});
     if (is_cancelled(discard_value(pings))) return discard_value(pings);
-    const auto status =
-        console_.capture(env_.alice, {"ginnel", "--dir", env_.alice.name, "status"});
-    if (status && status->find("uplink " + name + "  active") != std::string::npos)
-      return discard_value(console_.ginnel(env_.alice, {"status"}));
   }
-  return Fail(console_.report_failure("failover", {Errc::kInternal, name + " is not in use", ""}));
+  return Fail(
+      console_.report_failure("ginnel " + args[0], {Errc::kInternal, "no \"" + text + "\"", ""}));
 }
 
 Result<void, Error> NatDemo::leave() {

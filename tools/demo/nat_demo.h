@@ -3,10 +3,12 @@
 #include <ginnel/error.h>
 
 #include <string>
+#include <vector>
 
 #include "tools/demo/console.h"
 #include "tools/demo/daemon_group.h"
 #include "tools/demo/environment.h"
+#include "tools/demo/ping_stream.h"
 
 namespace ginnel::demo {
 
@@ -40,9 +42,13 @@ class NatDemo {
   Status ip_ping();
   Status tcp_transfer();
   Status explain_path();
+  Result<Process, Error> start_stream(const Args& options);
   Status break_uplink();
   Status repair_uplink();
+  Status enable_copies();
+  Status compare_cuts();
   Status await_uplink(const std::string& name);
+  Status await_output(const Args& args, const std::string& text);
   Status set_forwarding(bool enabled);
   Status leave();
 
@@ -50,6 +56,7 @@ class NatDemo {
   const Environment& env_;
   DaemonGroup daemons_;
   std::string alice_id_, bob_id_;
+  std::vector<PingStream> cuts_;  // one for each failure of the uplink
 };
 
 }  // namespace ginnel::demo
