@@ -9,8 +9,10 @@ A guide starts with HTML comments that describe its topology:
 `lab` names the hosts. `hub` is a public host: 203.0.113.2, then .4, .6 and .8. The other kinds are
 those of nat.py. The first such site is 203.0.113.10 and has the LAN 192.168.10.0/24 with hosts from
 .2 on, the next one has 11, and so on. The router in front of `alice` is the host `alice-router`, and
-`internet` is between all sites. `network` (optional) starts the network `home`, 10.66.0.0/16, with the
-first host as its hub. On the hosts of `users` (optional), commands do not run as root.
+`internet` is between all sites. `alice/wwan0=cgnat` adds a site whose link is the unconfigured interface
+`wwan0` of `alice`, with the router `wwan0-router`. `network` (optional) starts the network `home`,
+10.66.0.0/16, with the first host as its hub. On the hosts of `users` (optional), commands do not run
+as root.
 
 Each host has its own /etc, /run, /var/lib and PID namespace. All hosts share a working directory, so
 tokens and files need no copying, and `$SUPPORT` is the directory of this file. Any block other than
@@ -169,7 +171,13 @@ class GuideRunner:
         namespaces = {"internet": world.core} | {name: hub.ns for name, hub in zip(hubs, world.hubs)}
         for (names, _), site in zip(sites, world.sites):
             for name, peer in zip(names, site.peers):
-                namespaces |= {name: peer.ns, name + "-router": site.edge}
+                host, _, interface = name.partition("/")
+                if interface:
+                    peer.ns.ip(["link set eth0 down", f"link set eth0 name {interface}",
+                                f"link set {interface} netns {namespaces[host].name}"])
+                else:
+                    namespaces[host] = peer.ns
+                namespaces[f"{interface or host}-router"] = site.edge
         return namespaces
 
     def _host(self, name):
