@@ -23,6 +23,7 @@ nav:
   - Tutorials:
       - tutorials/servers-in-several-countries.md
       - tutorials/small-company.md
+      - tutorials/vehicle.md
       - tutorials/service.md
   - Connect services and devices:
       - guides/ssh-and-a-database.md

@@ -73,6 +73,7 @@ endif()
 if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # these need the module in the system's Python
   list(APPEND options_guides --deselect "integration/test_guides.py::test_guide[sockets]"
     --deselect "integration/test_guides.py::test_guide[service]"
+    --deselect "integration/test_guides.py::test_guide[vehicle]"
     --deselect integration/test_guides.py::test_pytest_fixture)
 endif()
 if(NOT TARGET ginnel_python)

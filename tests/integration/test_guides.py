@@ -28,16 +28,19 @@ REQUIRED_PROGRAMS = {
     "small-company": ["curl", "wg", "wireguard-go"],
     "sockets": ["curl"],
     "ssh-and-a-database": ["curl", "ssh", "dropbear", "redis-cli"],
+    "vehicle": ["ffmpeg", "ffprobe", "ssh", "dropbear", "systemd-analyze"],
     "wireguard-clients": ["wg", "wireguard-go"],
 }
 # Every other guide or tutorial must define a lab and contain runnable blocks.
 NOT_RUNNABLE = {"container", "durable-send", "go", "install", "library", "testing"}
+NIGHTLY = {"vehicle"}  # CI does not install ffmpeg
 # CI lacks their programs. `./dev nightly recipes` installs them, and also runs test_kubernetes.
 SLOW = {"multicast", "public-site"}
 PAGES = sorted([*SOURCE_DIR.glob("docs/guides/*.md"), *SOURCE_DIR.glob("docs/tutorials/*.md")])
 PAGES += [SOURCE_DIR / f"docs/reference/{name}.md" for name in ("connectivity", "policy", "routing")]
 GUIDES = [pytest.param(path, id=path.stem, marks=[pytest.mark.requires(*REQUIRED_PROGRAMS.get(path.stem, [])),
-                                                  *([pytest.mark.slow] if path.stem in SLOW else [])])
+                                                  *[pytest.mark.slow] * (path.stem in SLOW),
+                                                  *[pytest.mark.nightly] * (path.stem in NIGHTLY)])
           for path in PAGES if path.stem not in {*NOT_RUNNABLE, "kubernetes"}]
 
 
