@@ -3,9 +3,12 @@ import argparse
 import json
 import os
 import statistics
+import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
+HOST_CONGESTION = "cubic"  # of every TCP connection that does not choose its own
+CONGESTION_SYSCTL = Path("/proc/sys/net/ipv4/tcp_congestion_control")
 
 
 def argument_parser(description):
@@ -21,6 +24,8 @@ def parse_options(parser, **quick):
     if parser.parse_args().quick:
         parser.set_defaults(**quick)
     options = parser.parse_args()
+    if (congestion := CONGESTION_SYSCTL.read_text(encoding="ascii").strip()) != HOST_CONGESTION:
+        print(f"warning: TCP defaults to {congestion} here, but to {HOST_CONGESTION} under bench/run", file=sys.stderr)
     options.ginnel, options.link = str(options.build / "ginnel"), str(options.build / "ginnel-link")
     return options
 
