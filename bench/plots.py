@@ -10,7 +10,7 @@ PANELS = [
     ("links", "100/20/5", "5% loss, 100 ms RTT", "Mbit/s of 20, higher is better\nlink repair already active", 1),
     ("messaging", "64", "64-byte messages", "thousands per second, higher is better", 0),
     ("messaging", "64k", "64 KiB messages", "MB/s, higher is better", 0),
-    ("messaging", "request", "Request and reply", "µs, lower is better", 0),
+    ("messaging", "request-2", "Request and reply on two cores", "µs, lower is better", 0),
 ]
 
 

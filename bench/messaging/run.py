@@ -10,9 +10,12 @@ A client then reads lines of `COMMAND BYTES LIMIT` and answers each with a numbe
   stream, socket writes per second to a raw stream, or through dial and listen, timed until all were read
 
 The systems take turns within each round, so that a change in the machine's load affects them all.
+Waking an idle core dominates a round trip, so requests are measured on one core and on two. All processes of both
+ends start on those cores, because some of them choose their number of threads at startup.
 """
 import collections
 import contextlib
+import itertools
 import os
 import select
 import statistics
@@ -33,11 +36,12 @@ SYSTEMS = {"embedded": "Ginnel, embedded", "attached": "Ginnel, daemon client", 
            "zeromq": "ZeroMQ with CURVE", "pyzmq": "pyzmq with CURVE", "zeromq-plain": "ZeroMQ, unencrypted",
            "nats": "NATS, unencrypted"}
 FANOUT_SYSTEMS, FANOUT = ("embedded", "zeromq", "zeromq-plain", "nats"), 8
-Test = collections.namedtuple("Test", "title command size scale systems", defaults=[SYSTEMS])
+Test = collections.namedtuple("Test", "title command size scale systems cores", defaults=[SYSTEMS, None])
 TESTS = {"64": Test("64 B, k msg/s", "send", 64, 1e-3),
          "1k": Test("1 KiB, k msg/s", "send", 1024, 1e-3),
          "64k": Test("64 KiB, MB/s", "send", 65536, 65536e-6),
-         "request": Test("Median request, µs", "request", 64, 1e6),
+         "request-1": Test("Median request on one core, µs", "request", 64, 1e6, cores=1),
+         "request-2": Test("Median request on two cores, µs", "request", 64, 1e6, cores=2),
          "fanout": Test("64 B to 8 peers, k deliveries/s", "publish", 64, 1e-3, FANOUT_SYSTEMS),
          "durable": Test("Durable 256 B, k msg/s", "durable", 256, 1e-3, ("embedded", "attached")),
          "stream": Test("Stream, MB/s", "stream", 65536, 65536e-6, ("embedded", "attached")),
@@ -118,11 +122,14 @@ class Testbed:
         return process
 
 
-def measure(clients, options):
-    """Returns one value per round for each (system, test)."""
+def measure(names, options):
+    """Runs the tests in a new testbed, and returns one value per round for each (system, test)."""
     samples = {}
-    for turn in range(options.rounds):
-        for name in options.tests:
+    with contextlib.ExitStack() as stack:
+        testbed = Testbed(options.build, stack)
+        clients = {system: testbed.start(system, FANOUT if "fanout" in names and system in FANOUT_SYSTEMS else 1)
+                   for system in options.systems}
+        for turn, name in itertools.product(range(options.rounds), names):
             test = TESTS[name]
             for system in reporting.rotated(options.systems, turn):
                 if system in test.systems:
@@ -166,10 +173,13 @@ def main():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=1)
     options = reporting.parse_options(parser, rounds=1, seconds=0.05)
-    with contextlib.ExitStack() as stack:
-        testbed = Testbed(options.build, stack)
-        clients = {system: testbed.start(system, FANOUT if system in FANOUT_SYSTEMS else 1) for system in options.systems}
-        report(measure(clients, options), options)
+    cores, samples = sorted(os.sched_getaffinity(0)), {}
+    if len(cores) < 2 and "request-2" in options.tests:
+        parser.error("request-2 needs two cores")
+    for count in dict.fromkeys(TESTS[name].cores for name in options.tests):
+        os.sched_setaffinity(0, cores[:count])
+        samples |= measure([name for name in options.tests if TESTS[name].cores == count], options)
+    report(samples, options)
 
 
 if __name__ == "__main__":
