@@ -11,7 +11,7 @@ import time
 
 from flows import Pings
 from testbed import LinkProfile, map_links, testbed, wire_bytes
-from transports import Kcptun, Plain, Stream, Tun
+from transports import Kcptun, Plain, Stream, Tun, wireguard_bbr
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from reporting import argument_parser, parse_options, percentile, rotated, save, table  # noqa: E402
@@ -53,9 +53,9 @@ def measure_messages(link, transports, seconds):
 def measure(name, options):
     """Returns {transport: (median goodput, highest lag, message RTT)}."""
     profile = LinkProfile(name)
-    with testbed(profile, options) as (link, mesh, sink):
-        transports = [Tun(mesh), Stream(mesh), Kcptun(link, profile, 0), Kcptun(link, profile, 3), Plain("bbr"),
-                      Plain("cubic")]
+    with testbed(profile, options) as (link, mesh, sink), wireguard_bbr(link) as wireguard:
+        transports = [Tun(mesh), Stream(mesh), wireguard, Kcptun(link, profile, 0), Kcptun(link, profile, 3),
+                      Plain("bbr"), Plain("cubic")]
         with contextlib.ExitStack() as stack:
             for transport in transports:
                 stack.enter_context(transport)
@@ -83,6 +83,7 @@ def main():
     for name, results in zip(options.profiles, map_links(measure, options.profiles, options)):
         rates = {transport: mbit for transport, (mbit, _, _) in results.items()}
         plotted[name] = {"Ginnel": rates["Ginnel"], "TCP BBR": rates["TCP BBR"],
+                         "WireGuard\nwith BBR": rates["WireGuard with BBR"],
                          "kcptun": max(rates["kcptun"], rates["kcptun FEC"]), "TCP CUBIC": rates["TCP CUBIC"]}
         ours, *others = plotted[name].values()
         rows.append([name, *(f"{mbit:.1f} ({rtt:.0f})" for mbit, _, rtt in results.values()), f"{ours / max(others):.2f}"])

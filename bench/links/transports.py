@@ -4,14 +4,17 @@ Each is a context manager. start() returns a bulk transfer whose received() coun
 `address` is where the near end connects to reach the sink.
 `congestion` is the congestion control algorithm of that TCP connection.
 """
+import contextlib
 import os
 import socket
 import subprocess
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests"))
 from support.emulated_link import FAR  # noqa: E402
 from support.polling import wait_for  # noqa: E402
+from support.wireguard_go import WireGuardGo  # noqa: E402
 
 from flows import HEADER, MESSAGE_BYTES, PORT, SOCKET_TIMEOUT, Bulk, Download  # noqa: E402
 from testbed import ipv4_address  # noqa: E402
@@ -21,6 +24,8 @@ KCPTUN_MTU = 1350
 KCPTUN_BUFFER = 16 << 20
 KCPTUN_RATE_SHARE = 0.96  # leaves room for the IP and UDP headers
 KCPTUN_WINDOW_BDPS = 6  # with loss, smaller windows stall while a retransmission is pending
+WIREGUARD_NEAR, WIREGUARD_FAR, WIREGUARD_PORT = "10.98.0.1", "10.98.0.2", 51820
+WIREGUARD_KEEPALIVE = 25  # seconds; renews the session between turns, because a lost handshake costs 5 s
 
 
 def wait_for_listener(ns, port):
@@ -61,6 +66,25 @@ class Plain(Transport):
     def __init__(self, congestion):
         super().__init__(f"TCP {congestion.upper()}")
         self.congestion = congestion
+
+
+@contextlib.contextmanager
+def wireguard_bbr(link):
+    """Yields TCP BBR through wireguard-go. The tunnel outlasts the turns, so that Ginnel sees no interfaces change."""
+    with (tempfile.TemporaryDirectory() as workdir, WireGuardGo(link.near, workdir, "near") as near,
+          WireGuardGo(link.far, workdir, "far") as far):
+        for end in (near, far):  # Ginnel must not find a path through the other tunnel
+            end.ns.run("nft", "-f", "-", text=f"""table inet bench {{
+                chain out {{ type filter hook output priority 0; oifname {end.interface} meta l4proto udp drop; }}
+            }}""")
+        far.configure(near.public, [f"{WIREGUARD_NEAR}/32"], port=WIREGUARD_PORT)
+        far.up([f"{WIREGUARD_FAR}/24"], routes=[])
+        near.configure(far.public, [f"{WIREGUARD_FAR}/32"], f"{FAR}:{WIREGUARD_PORT}", keepalive=WIREGUARD_KEEPALIVE)
+        near.up([f"{WIREGUARD_NEAR}/24"], routes=[])
+        wait_for("WireGuard's handshake", near.latest_handshake)
+        transport = Transport("WireGuard with BBR")
+        transport.address, transport.congestion = (WIREGUARD_FAR, PORT), "bbr"
+        yield transport
 
 
 class Kcptun(Transport):
