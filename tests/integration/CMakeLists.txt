@@ -55,7 +55,19 @@ if(NOT GINNEL_WITH_ETCD)
   set(options_kv_history -k "not etcd")
   set(options_kv_admin -k "not etcd")
 endif()
-if(GINNEL_SANITIZE)
+if(GINNEL_SANITIZE STREQUAL "thread")
+  # A few minutes of tests in which the threads of a daemon work together. Python is not
+  # instrumented, so the tests that load the library into it are omitted.
+  set(modules acl dns library multi_hop_relay multi_hub port_forward queues routes tcp_fallback
+    uplinks userspace)
+  set(options_acl -k changes_at_runtime)
+  set(options_library -k "not stream_belongs_to_its_connection")
+  # A process without free descriptors could not write its report.
+  set(options_port_forward -k "not server_that_does_not_read and not descriptors")
+  set(options_tcp_fallback -k "udp_comes_and_goes or direct_tcp")
+  set(options_uplinks -k "silent_failure and (punched or tcp) or better_route and metrics")
+  set(pytest env GINNEL_SANITIZED=1 pytest)
+elseif(GINNEL_SANITIZE)
   list(REMOVE_ITEM modules go readme)  # these compile ordinary programs against the library
   # UBSan reads a vptr through a pipe, and reports it as invalid if no descriptor is left.
   set(options_gossip -k "not test_file_descriptor_exhaustion")
@@ -98,7 +110,7 @@ set(options_fleet_benchmark TIMEOUT 600)
 set(options_go TIMEOUT 900)
 set(options_host_network TIMEOUT 900)
 set(options_readme TIMEOUT 600)
-set(options_uplinks TIMEOUT 900)
+list(APPEND options_uplinks TIMEOUT 900)
 list(APPEND options_guides TIMEOUT 1200)
 list(APPEND options_kv_history TIMEOUT 600)
 foreach(name guides host_network uplinks)

@@ -159,6 +159,7 @@ def run_tests(tmp_path, pattern, **variables):
         add_test(unbuilt no-such-program)
         add_test(unmet "{SOURCE_DIR}/tests/require" sh no-such-program -- true)
         add_test(reported sh -c [[eval "${{ASAN_OPTIONS%%:*}}"; echo "ERROR: leak" >$log_path.1]])
+        add_test(raced sh -c [[eval "${{TSAN_OPTIONS%%:*}}"; echo "WARNING: ThreadSanitizer: data race" >$log_path.1]])
         add_test(verbose sh -c "seq 300000; exit 1")
         set_tests_properties(unmet PROPERTIES SKIP_RETURN_CODE 77)""")
     return execute(tmp_path, SOURCE_DIR / "tools/run-tests", ".", "-R", pattern, **variables)
@@ -174,8 +175,9 @@ def test_a_skip_fails_in_ci(tmp_path):
     assert run_tests(tmp_path, "unmet", GINNEL_NO_SKIP="1").returncode == 1
 
 
-def test_a_sanitizer_report_fails_a_run_whose_tests_pass(tmp_path):
-    assert run_tests(tmp_path, "reported").stdout.endswith("1 passed, 1 failed\n")
+@pytest.mark.parametrize("name", ["reported", "raced"])
+def test_a_sanitizer_report_fails_a_run_whose_tests_pass(tmp_path, name):
+    assert run_tests(tmp_path, name).stdout.endswith("1 passed, 1 failed\n")
 
 
 def test_the_complete_output_of_a_failure_is_kept(tmp_path):
