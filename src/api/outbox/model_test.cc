@@ -530,6 +530,20 @@ TEST(OutboxModel, TtlCountsDowntimeButNotClockSteps) {
   }
 }
 
+TEST(OutboxModel, ClockThatIsSetBetweenTwoRunsIsNotDowntime) {
+  Model model;
+  model.disconnect("a");
+  const Nanoseconds right = std::exchange(model.wall_offset, 0s);
+  const Model::Record& record = model.records.at(model.send("a", 1, 1h).value());
+  model.run(10min);
+  model.wall_offset = right;
+  model.restart(1s);
+  model.run(40min);
+  EXPECT_EQ(record.reported, 0);
+  model.run(21min);
+  EXPECT_EQ(record.reported, 1);
+}
+
 TEST(OutboxModel, NothingExpiresWithoutAHandler) {
   Model model;
   const Model::Record& record = model.records.at(model.send("a", 1, 1s).value());

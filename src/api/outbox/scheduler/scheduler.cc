@@ -8,6 +8,8 @@ namespace {
 
 // A larger step of the wall clock is saved, so that the next run does not count it as downtime.
 constexpr Age kClockStepMax = 10s;
+// A longer gap between two runs means that the clock was set in between, as from 1970.
+constexpr Age kDowntimeMax = 24h * 365 * 5;
 // Caps a wait so that adding it to the clock cannot overflow.
 constexpr Age kExpiryWaitMax = 24h * 365 * 100;
 
@@ -17,9 +19,11 @@ constexpr Sequence kRandomSequenceMin = Sequence{1} << 32;
 Age to_milliseconds(Wall wall) { return std::chrono::floor<Age>(Nanoseconds(wall.ns)); }
 
 // The monotonic clock does not run between two runs of the program, so the wall clock measures that
-// gap. If it has gone back, no time counts.
+// gap. If it has gone back, no time counts. Nor does it if the clock was unset in the last run.
 Age age_after_downtime(const std::optional<ClockReading>& saved, Wall wall) {
-  return saved ? saved->age + std::max(to_milliseconds(wall) - saved->wall, 0ms) : 0ms;
+  if (!saved) return 0ms;
+  const Age downtime = to_milliseconds(wall) - saved->wall;
+  return saved->age + (downtime > 0ms && downtime < kDowntimeMax ? downtime : 0ms);
 }
 
 }  // namespace
