@@ -54,13 +54,12 @@ def ntp_source(lab, address, request=NTP_REQUEST):
     return None
 
 
-@pytest.mark.parametrize("years", [-1, pytest.param(20, marks=pytest.mark.slow)])
-def test_wrong_clock_lets_only_ntp_through(lab, skew_library, years):
+def test_wrong_clock_lets_only_ntp_through(lab, skew_library):
     laptop, skew = lab.laptop, lab.dir / "skew"
     laptop.ns.sysctl({"net/ipv4/conf/all/rp_filter": 1})
     lab.route(*EVERYTHING)
     laptop.stop()
-    skew.write_text(str(years * 365 * 86400))
+    skew.write_text(str(365 * 86400))
     laptop.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(skew)}
     laptop.up()
     in_mounts_of(laptop.process, "mount -t tmpfs none /etc/systemd; echo NTP=time.example > /etc/systemd/timesyncd.conf")
@@ -239,7 +238,7 @@ def test_enrollment_behind_the_boot_kill_switch(lab, skew_library):
     assert_resolves(lab, "proxy.example")
     laptop.cli("config", "set", "network.proxy", "none")
     assert not ntp_source(lab, WEB[0])
-    skew.write_text(str(-365 * 86400))
+    skew.write_text(str(365 * 86400))
     laptop.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(skew)}
     join, token = ("join", "--new-identity", "--name", "new", "--token-file", "-"), lab.hub.cli("invite")
     laptop.cli(*join, "--timeout", "3", text=token, check=False)

@@ -79,7 +79,7 @@ def test_join_with_clock_skew(hub, skew_library):
     """The joining node cannot tell which clock is wrong. The failed attempt does not consume the token."""
     bob, token = Daemon(hub.program, hub.dir + "-bob"), hub.run("invite")
     args = ("join", "--token-file", "-", "--name", "bob", "--no-tun")
-    bob.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(-YEAR)}
+    bob.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(YEAR)}
     rejected = bob.call(*args, input=token)
     assert rejected.returncode == 6 and "[E_CLOCK]" in rejected.stderr, f"join: {rejected.stderr}"
     assert " here, and " in rejected.stderr and "the incorrect clock" in rejected.stderr, \

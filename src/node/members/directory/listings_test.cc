@@ -115,8 +115,9 @@ TEST_F(Listings, IgnoresForgedEndpoints) {
 
 TEST_F(Listings, RetriesRejectedEntriesWithoutTraffic) {
   start_alice_with_scripted_hub();
+  wire_.run(20min, [] { return false; });  // so that only Bob's certificate is too new
   const LocalIdentity bob = enroll("bob").second;
-  alice_->node->set_wall(wire_.now(), wall() + -240h);
+  alice_->node->set_wall(wire_.now(), wall() + -10min);
   list(by_hash(bob));
   list({.id = bob.id(), .certificate = bob.chain});
   ASSERT_FALSE(find(bob));

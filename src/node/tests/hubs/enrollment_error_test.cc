@@ -66,7 +66,9 @@ TEST_F(EnrollmentErrorTest, PeerRefusesToEnroll) {
 }
 
 TEST_F(EnrollmentErrorTest, ReportsClockSkew) {
-  for (const Nanoseconds error : {-400 * 86400s, 400 * 86400s}) {
+  // A clock from before the network existed is known to be unset, and does not prevent a join.
+  wire_.run(20min, [] { return false; });
+  for (const Nanoseconds error : {-600s, 400 * 86400s}) {
     const std::string one = token();
     LocalIdentity identity = make_identity(Role::kPeer, identity_.network, rng_);
     clock_error_ = error;
