@@ -46,6 +46,11 @@ Result<Hello, Drop> parse_hello(ConstBytes body) {
   const std::string_view software = as_string_view(read_text8(r));
   if (r.ok() && software.size() <= kSoftwareVersionBytesMax && is_printable(software))
     hello.software_version = software;
+  if ((hello.features & kHasTime) != 0) {
+    hello.time = r.u64le();
+    if (!r.ok()) return Fail(Drop::kTooShort);
+    if (hello.software_version != software) return Fail(Drop::kBadField);
+  }
   return hello;  // ignore extension bytes
 }
 
@@ -54,7 +59,9 @@ void encode(const Hello& hello, Writer& w) {
   w.u64le(hello.features).u64le(hello.epoch);
   write_blob16(w, hello.chain);
   w.array(hello.records_digest);
-  if (!hello.software_version.empty()) write_text8(w, hello.software_version);
+  const bool has_time = (hello.features & kHasTime) != 0;
+  if (has_time || !hello.software_version.empty()) write_text8(w, hello.software_version);
+  if (has_time) w.u64le(hello.time);
 }
 
 std::optional<Negotiated> negotiate(const Hello& local, const Hello& remote) {

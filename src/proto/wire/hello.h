@@ -5,7 +5,7 @@
 //
 //     0  version min u8     1  version max u8     2  flags u16le
 //     4  features u64le    12  epoch u64le       20  chain blob16
-//     …  records digest 16   …  software version text8 (optional)
+//     …  records digest 16   …  software version text8 (optional)   …  time u64le (with kHasTime)
 #pragma once
 #include <ginnel/result.h>
 
@@ -28,6 +28,7 @@ inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 // Bits of Hello::features that describe the sender, and are therefore not negotiated.
 inline constexpr std::uint64_t kNoIpStack = 1;
 inline constexpr std::uint64_t kMetered = 2;
+inline constexpr std::uint64_t kHasTime = 1 << 24;
 
 bool is_printable(std::string_view text);  // ASCII only
 
@@ -44,6 +45,7 @@ struct Hello {
   ConstBytes chain;  // the certificate; empty if the sender is enrolling
   std::array<std::uint8_t, 16> records_digest{};
   std::string_view software_version;  // informational, printable ASCII; may be empty
+  std::uint64_t time = 0;             // a hub's Unix time in seconds, if `features` has kHasTime
 
   bool has_certificate() const { return !chain.empty(); }
 };

@@ -43,6 +43,18 @@ TEST(Hello, IgnoresExtensionBytes) {
   EXPECT_TRUE(parse_hello(bytes));
 }
 
+TEST(Hello, TimeFollowsAnEmptySoftwareVersion) {
+  Hello hello = with_chain({});
+  const std::size_t plain_size = encoded(hello).size();
+  hello.features |= kHasTime;
+  hello.time = 1'800'000'000;
+  const ByteVector bytes = encoded(hello);
+  ASSERT_EQ(bytes.size(), plain_size + 9);
+  EXPECT_EQ(bytes[plain_size], std::byte{0});
+  EXPECT_EQ(parse_hello(bytes)->time, hello.time);
+  EXPECT_FALSE(parse_hello(ConstBytes(bytes).first(bytes.size() - 1)));
+}
+
 TEST(Hello, EncodesReplyRequestedFlag) {
   const ByteVector chain = node_chain();
   Hello hello = with_chain(chain);
