@@ -64,10 +64,10 @@ class Agent {
   Agent& operator=(const Agent&) = delete;
 
   // Call before start() and periodically. Metadata versions and the Lamport time bound need the
-  // wall clock.
-  void set_clock(Instant now, Wall wall) {
-    metadata_.set_clock(now, wall);
-    serf_.set_clock(now, wall);
+  // wall clock. `lag` is how far that is known to be behind; nothing is dated by it.
+  void set_clock(Instant now, Wall wall, Nanoseconds lag = {}) {
+    metadata_.set_clock(now, wall, lag);
+    serf_.set_clock(now, wall, lag);
   }
   // See Swim::set_topology().
   void set_topology(const Topology* topology) { swim_.set_topology(topology); }

@@ -95,11 +95,11 @@ void Metadata::remove_stale_entries(Instant now) {
 }
 
 ByteVector Metadata::encode_root(Instant now, bool wants_response) const {
-  return encode(Root{store_.root(), wants_response, local_name(), store_.clock().wall(now)});
+  return encode(Root{store_.root(), wants_response, local_name(), reported_time(now)});
 }
 
 ByteVector Metadata::encode_in_sync(Instant now) const {
-  return encode(InSync{local_name(), store_.clock().wall(now), is_synced()});
+  return encode(InSync{local_name(), reported_time(now), is_synced()});
 }
 
 void Metadata::await_sync(Instant now, std::optional<Nanoseconds> grace) {
@@ -182,7 +182,7 @@ void Metadata::handle(Instant now, const Endpoint&, const Root& message) {
   response_quota_.add(std::string(message.from));
   send(now, message.from,
        same ? encode_in_sync(now)
-            : encode(Branches{store_.branches(), local_name(), store_.clock().wall(now)}));
+            : encode(Branches{store_.branches(), local_name(), reported_time(now)}));
 }
 
 void Metadata::handle(Instant now, const Endpoint& from, const InSync& message) {

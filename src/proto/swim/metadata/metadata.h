@@ -61,7 +61,10 @@ class Metadata {
   Metadata(const Metadata&) = delete;
   Metadata& operator=(const Metadata&) = delete;
 
-  void set_clock(Instant now, Wall wall) { store_.clock().set(now, wall); }
+  void set_clock(Instant now, Wall wall, Nanoseconds lag = {}) {
+    store_.clock().set(now, wall);
+    clock_lag_ = lag;
+  }
   void start(Instant now);
   // Declares that other members may hold data. The replica is then unsynced until it has everything
   // from a synced member, or until `grace` passes without progress, which is how a cluster starts
@@ -131,6 +134,8 @@ class Metadata {
   void reassert_owned(Instant now, const Change& change);
   void renew_owned(Instant now);
   bool is_clock_confirmed(Instant now) const;
+  // Members whose clocks are known to be behind must not outvote one whose clock is right.
+  Wall reported_time(Instant now) const { return store_.clock().wall(now) + clock_lag_; }
   void redate_unchecked_writes(Instant now);
   void handle(Instant now, const Endpoint& from, const Update& message);
   void handle(Instant now, const Endpoint& from, const Announce& message);
@@ -176,6 +181,7 @@ class Metadata {
   std::set<std::string> archive_sources_;
   SkewDetector skew_;
   std::uint64_t future_time_ = 0;  // of the latest entry that the last sync rejected, or 0
+  Nanoseconds clock_lag_{};
   std::set<std::uint64_t> unchecked_writes_;  // key hashes; written while the clock was unconfirmed
   // Per-member quotas, reset every sync interval.
   PerPeerQuota<std::string> response_quota_{

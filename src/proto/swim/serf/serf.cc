@@ -221,7 +221,7 @@ std::uint64_t Serf::unix_seconds(Instant at) const {
 // The deduplication buffers do not survive a restart, so an older signature may be a replay.
 bool Serf::may_deliver(Instant now, Access access, std::uint64_t signed_at) {
   if (authenticator() == nullptr) return true;
-  if (signed_at < unix_seconds(started_ - kSignatureSkewMax)) access.from = {};
+  if (signed_at < unix_seconds(started_ + clock_lag_ - kSignatureSkewMax)) access.from = {};
   return authenticator()->allow_delivery(now, access);
 }
 
@@ -283,7 +283,7 @@ bool Serf::apply_event(Instant now, const Endpoint& from, const UserEvent& event
   // A recent event may have overtaken its sender's certificate, so a later copy gets another
   // chance.
   if (!is_allowed && envelope->sender.empty() &&
-      envelope->signed_at > unix_seconds(now - kSignatureSkewMax))
+      envelope->signed_at > unix_seconds(now + clock_lag_ - kSignatureSkewMax))
     return look_up_sender();
   if (!events_seen_.add(event)) return false;
   state_changed_ = true;

@@ -97,8 +97,10 @@ class Serf {
   Serf(const Serf&) = delete;
   Serf& operator=(const Serf&) = delete;
 
-  // Supplies the wall time for LtimeLimit and signatures.
-  void set_clock(Instant now, Wall wall) {
+  // Supplies the wall time for LtimeLimit and signatures. `lag` is added to it to tell the age of
+  // a received signature.
+  void set_clock(Instant now, Wall wall, Nanoseconds lag = {}) {
+    clock_lag_ = lag;
     limit_.set(now, wall);
     wall_offset_ns_ = wall.ns - now.ns;
   }
@@ -203,6 +205,7 @@ class Serf {
   Rng rng_;
   LtimeLimit limit_;
   std::int64_t wall_offset_ns_ = 0;
+  Nanoseconds clock_lag_{};
   Instant started_;
   std::list<OpenQuery> open_queries_;  // oldest first
   IntentTracker intents_;

@@ -60,7 +60,7 @@ void Serf::receive_query(Instant now, const Endpoint& from, const Query& query,
   if (authenticator() != nullptr && !part.signature.empty()) {
     const Instant earliest =
         std::max(started_, now - std::clamp(query.timeout, 0ns, kQueryTimeoutMax));
-    if (query.signed_at < unix_seconds(earliest - kQuerySkewMax)) return count_drop();
+    if (query.signed_at < unix_seconds(earliest + clock_lag_ - kQuerySkewMax)) return count_drop();
   }
   const bool verified = swim_.admits(query.source_node, query.source) &&
                         swim_.verify(now, {.type = ClaimType::kQuery,
