@@ -69,6 +69,7 @@ ginnel_test(node_routers_test NODE SOURCES routing/routes/many_routers_test.cc
 ginnel_test(node_reachability_test NODE SOURCES tests/connectivity/reachability_test.cc DEPS ${fixtures})
 ginnel_test(node_many_clients_test NODE SOURCES routing/wg_clients/many_clients_test.cc DEPS ${fixtures})
 ginnel_test(node_without_hubs_test NODE SOURCES tests/hubs/without_hubs_test.cc DEPS ${fixtures})
+ginnel_test(node_wrong_clock_test NODE SOURCES tests/hubs/wrong_clock_test.cc DEPS ${fixtures})
 ginnel_test(node_early_data_test NODE SOURCES tests/messaging/early_data_test.cc DEPS ${fixtures})
 ginnel_test(node_flood_test NODE SOURCES tests/security/flood_test.cc DEPS ${fixtures})
 ginnel_test(node_vectors_test NODE SOURCES tests/vectors_test.cc DEPS ${fixtures})

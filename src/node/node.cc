@@ -13,9 +13,6 @@
 namespace ginnel::node {
 namespace {
 
-// A wall clock jump of at least this size reschedules everything derived from it.
-constexpr Nanoseconds kClockStep = 60s;
-
 // Answers for the hub on a node that is not one.
 struct NoRegisteredPeers final : RegisteredPeers {
   bool is_registered(const Id&) const override { return false; }
@@ -133,14 +130,16 @@ void Node::leave(Instant now) {
 
 void Node::set_wall(Instant now, Wall wall) {
   const Nanoseconds change = wall - state_->clock.at(now);
-  state_->clock = {wall, now};
+  state_->clock = {wall, now, state_->clock.lead};
+  trust_->borrowed_time.update(now);
   state_->device.set_wall(now, wall);
   members_->cluster.set_clock(now, wall);
   if (hub_) hub_->registrar.set_wall(now, wall);
-  if (std::chrono::abs(change) < kClockStep) return;
+  if (!trust_->borrowed_time.take_step() && std::chrono::abs(change) < kClockStep) return;
   state_->idle.record_use(now);
   trust_->handle_clock_step(now);
   members_->directory.retry_listings(now);
+  routing_->routes.schedule_reconcile(now);
   sessions_->handle_clock_step(now);
 }
 
@@ -207,6 +206,7 @@ std::optional<Transmit> Node::next_datagram(Instant now, Bytes slot) {
 // Every timeout visits all subsystems, and each component checks what is due.
 void Node::handle_timeout(Instant now) {
   state_->sessions.free_retired();
+  if (trust_->borrowed_time.has_stepped()) set_wall(now, state_->clock.at(now));
   sessions_->dispatcher.run_backlog(now);
   if (state_->idle.handle_timeout(now)) handle_idle_change(now);
   sessions_->handle_timeout(now);
@@ -281,6 +281,7 @@ void Node::records_changed(Instant now) {
 }
 
 void Node::apply_trust(Instant now) {
+  trust_->borrowed_time.update(now);
   trust_->certificate.handle_trust_changed(now);
   sessions_->evictor.handle_trust_changed(now);
   routing_->handle_trust_changed(now);
@@ -297,6 +298,7 @@ void Node::master_changed(Instant now) {
 }
 
 void Node::self_changed(Instant now, const PeerRecord& before) {
+  trust_->borrowed_time.update(now);
   const PeerRecord& after = state_->self;
   const bool key_changed = after.session_key != before.session_key;
   if (key_changed) paths_->hub_client.change_key(before.session_key, after.session_key);

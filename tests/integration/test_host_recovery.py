@@ -1,6 +1,7 @@
 """The host's protections let through what the tunnel needs to come up, and nothing else."""
 import contextlib
 import select
+import time
 
 import pytest
 
@@ -82,6 +83,20 @@ def test_wrong_clock_lets_only_ntp_through(lab, skew_library):
     laptop.stop()
     laptop.up()
     assert not ntp_source(lab, WEB[0]) and not query_dns(laptop.ns, CAFE[0], "time.example")
+
+
+def test_clock_in_1970_is_set_through_the_tunnel(lab, skew_library):
+    laptop, skew = lab.laptop, lab.dir / "skew"
+    lab.route(*EVERYTHING)
+    laptop.stop()
+    skew.write_text(str(-int(time.time())))
+    laptop.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(skew)}
+    laptop.up()
+    wait_for("NTP uses the exit node", lambda: ntp_source(lab, WEB[0]) == HUB[0])
+    assert "its date is 1970-01-01" in str(laptop.status()["health"])
+    skew.write_text("0")
+    wait_for("the warning clears", lambda: "E_CLOCK" not in str(laptop.status()["health"]))
+    wait_for("NTP still uses the exit node", lambda: ntp_source(lab, WEB[0]) == HUB[0])
 
 
 def test_only_system_users_query_public_resolvers_directly(lab):

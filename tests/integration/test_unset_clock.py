@@ -1,16 +1,17 @@
 """A host without a real-time clock boots in 1970.
 
-The node reports the skew with both times, other hubs identify whose clock is wrong, and the node reconnects
-on its own once the clock is set.
+A peer gets online anyway, and reports its clock. A hub reports the skew with both times, other hubs identify whose
+clock is wrong, and it reconnects on its own once the clock is set.
 """
 import json
 import os
 import re
+import signal
 import time
 
 import pytest
 
-from support.daemon import add_hub, join, online_hubs, start_hub
+from support.daemon import Daemon, add_hub, join, online_hubs, start_hub
 from support.polling import wait_until
 
 HUBS = {"hub-a", "hub-b", "hub-c"}
@@ -33,8 +34,33 @@ def nodes(ginnel, module_workdir):
     return {node.status()["self"]["name"]: node for node in nodes}
 
 
-@pytest.mark.parametrize("name", ["hub-a", "hub-c", "alice"])
-def test_boots_in_1970(nodes, name, skew_library):
+def test_peer_joins_and_boots_in_1970(nodes, skew_library):
+    hub = nodes["hub-b"]
+    car = Daemon(hub.program, hub.dir + "-car")
+    car.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": car.dir + ".skew"}
+    set_skew(car, -time.time())
+    car.run("join", "--token-file", "-", "--name", "car", "--no-tun", input=nodes["hub-a"].run("invite"))
+    try:
+        for _ in range(2):
+            car.up()
+            assert wait_until(lambda: online_hubs(car) == HUBS), car.status()
+            assert wait_until(lambda: car.call("ping", "-c", "1", "alice").returncode == 0)
+            assert "its date is 1970-01-01" in car.health("E_CLOCK")["text"]
+            car.stop(signal.SIGKILL)
+            set_skew(car, -time.time())
+        car.up()
+        assert wait_until(lambda: online_hubs(car) == HUBS), car.status()
+        doctor = json.loads(car.call("doctor", "--json").stdout)["checks"]
+        assert any(check["code"] == "E_CLOCK" and "1970-01-01" in check["text"] for check in doctor), doctor
+        set_skew(car, 0)
+        assert wait_until(lambda: online_hubs(car) == HUBS and not car.health("E_CLOCK"))
+        assert wait_until(lambda: not hub.health("E_CLOCK"))
+    finally:
+        car.run("down")
+
+
+@pytest.mark.parametrize("name", ["hub-a", "hub-c"])
+def test_hub_boots_in_1970(nodes, name, skew_library):
     node, observer = nodes[name], nodes["hub-b"]
     node.stop()
     set_skew(node, -time.time())
@@ -48,9 +74,8 @@ def test_boots_in_1970(nodes, name, skew_library):
         doctor = json.loads(node.call("doctor", "--json").stdout)["checks"]
         texts = [check["text"] for check in doctor if check["code"] == "E_CLOCK"]
         assert texts and has_both_times(texts[0]), texts
-        if name.startswith("hub"):
-            observed = lambda: str(observer.health("E_CLOCK"))
-            assert wait_until(lambda: f"the clock of hub {name} is" in observed()), observed()
+        observed = lambda: str(observer.health("E_CLOCK"))
+        assert wait_until(lambda: f"the clock of hub {name} is" in observed()), observed()
         set_skew(node, 0)
         assert wait_until(lambda: online_hubs(node) == HUBS and not node.health("E_CLOCK")), \
             "the node reconnects once its clock is set"

@@ -11,6 +11,7 @@
 #include "io/clock.h"
 #include "local_api/admin/calls.h"
 #include "local_api/doc/json_util.h"
+#include "node/reporting/status_view.h"
 #include "node/routing/acl/acl_enforcer.h"
 
 namespace ginnel::daemon {
@@ -71,7 +72,8 @@ std::optional<Error> suspended_client(const node::Node& node, const PeerSpec& sp
     const bool is_meant = spec.address ? std::ranges::count(client.addresses, *spec.address) > 0
                                        : client.name == spec.name;
     if (!is_meant || clients.holder_of_name(client.name) != client.id) continue;
-    if (const Wall end = records::end_of(client.tenure); end <= io::wall())
+    if (const Wall end = records::end_of(client.tenure);
+        end <= node.status().clock().validation_time(io::now()))
       return ended_error(client.name, end);
     if (!client.is_orphaned) break;
     return Error{Errc::kUnknownPeer,
@@ -155,7 +157,7 @@ std::optional<Error> PolicyApi::ended_access(std::string_view peer) const {
   const auto check = [&](const std::string& name,
                          const records::Provenance& from) -> std::optional<Error> {
     const Wall end = records::end_of(node_.authority().tenure_of(from));
-    if (io::wall() < end) return std::nullopt;
+    if (node_.status().clock().validation_time(io::now()) < end) return std::nullopt;
     return ended_error(name, end);
   };
   if (auto suspended = suspended_client(node_, spec)) return suspended;

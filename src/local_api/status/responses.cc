@@ -91,9 +91,23 @@ std::optional<Error> lost_name_problem(const node::Node& node) {
                "the policy"};
 }
 
+// Hubs receive the text whenever it changes, so it has no time of day.
+std::optional<Error> clock_problem(const node::Node& node) {
+  const auto certificate = records::parse_certificate(node.self().chain);
+  if (!node.status().clock().lead || !certificate) return std::nullopt;
+  const std::string now = rfc3339(io::wall());
+  return Error{Errc::kClock,
+               "the clock is wrong: its date is " + now.substr(0, now.find('T')) +
+                   ", but this node's certificate was issued at " +
+                   rfc3339(certificate->not_before()) +
+                   "; until it is set, certificates are checked against the hubs' time",
+               "synchronize the clock (timedatectl set-ntp true); the time server can be inside "
+               "the tunnel"};
+}
+
 std::optional<Error> end_date_problem(const node::Node& node) {
   const Wall end = records::end_of(node.authority().tenure_of(node.self().provenance));
-  if (io::wall() < end) return std::nullopt;
+  if (node.status().clock().validation_time(io::now()) < end) return std::nullopt;
   return Error{Errc::kRevoked, "this node's access ended at " + rfc3339(end),
                "ask an admin to extend it: ginnel nodes set " + node.self().name + " --until DATE"};
 }
@@ -242,6 +256,7 @@ DaemonInfo engine_info(const runtime::Engine& engine, Instant started,
         health_problem(HealthCode::kLevel, *reminder, "the network level"));
   add_expiry_warnings(engine.node(), registry.expiring_members(), out.shared_problems);
   if (const auto lost = lost_name_problem(engine.node())) out.conflicts.push_back(*lost);
+  if (const auto behind = clock_problem(engine.node())) out.conflicts.push_back(*behind);
   if (const auto ended = end_date_problem(engine.node())) out.conflicts.push_back(*ended);
   add_authority_problems(engine.node(), registry, out.shared_problems);
   for (const auto& [gateway, count] : registry.orphaned_clients())

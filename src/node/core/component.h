@@ -46,6 +46,7 @@ class Component {
         work_(context.work) {}
 
   Wall wall(Instant now) const { return clock_.at(now); }
+  Wall validation_time(Instant now) const { return clock_.validation_time(now); }
   Session* find(const Id& id) const { return sessions_.find(id); }
   Session* find(wireguard::PeerHandle handle) const { return sessions_.find(handle); }
   void warn_rate_limited(Instant now, Session& session, ProblemCode code, std::string text) {

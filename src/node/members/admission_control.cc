@@ -90,8 +90,10 @@ bool AdmissionControl::verify(const Id& id) {
 Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
                                                        const records::Certificate& certificate,
                                                        PeerRecord record, const Session* sender) {
-  if (auto rejection = trust_.check_standing(record, wall(now))) return Fail(*rejection);
-  if (auto rejection = check_dates(certificate, wall(now))) return Fail(*rejection);
+  if (auto rejection = trust_.check_standing(record, validation_time(now))) return Fail(*rejection);
+  if (auto rejection =
+          check_dates(certificate, clock_.validation_time(now, certificate.not_before())))
+    return Fail(*rejection);
   // Otherwise a hub could capture the traffic to any address, by leasing it to itself.
   if (!config_.overlay_v4.contains(*record.ipv4()))
     return Fail(
@@ -111,14 +113,15 @@ Result<PeerRecord, Rejection> AdmissionControl::accept(Instant now,
       return Fail(Rejection{RejectCode::kCertificateInvalid,
                             "the session key was superseded by a newer certificate"});
     const Peer* known = directory_.find(record.id);
-    if (known && known->record.is_newer_than(record) && !trust_.check(known->record, wall(now)))
+    if (known && known->record.is_newer_than(record) &&
+        !trust_.check(known->record, validation_time(now)))
       return known->record;
   }
   if (const auto conflict = check_wg_client_conflict(record)) return Fail(*conflict);
   reclaimer_->reclaim_for(now, record);
   const auto pinned = trust_.pins().claim(record);
   if (!pinned)
-    return Fail(trust_.check(record, wall(now))
+    return Fail(trust_.check(record, validation_time(now))
                     .value_or(Rejection{RejectCode::kNameTaken, "too many pinned names"}));
   if (*pinned && record.is_verified) schedule_store(now);
   track_end(record);
@@ -181,7 +184,7 @@ void AdmissionControl::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> AdmissionControl::next_timeout() const {
-  return earlier(pins_due_, earliest_expiry_ ? std::optional(clock_.to_instant(*earliest_expiry_))
+  return earlier(pins_due_, earliest_expiry_ ? std::optional(clock_.deadline_for(*earliest_expiry_))
                                              : std::nullopt);
 }
 

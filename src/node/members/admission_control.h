@@ -53,7 +53,7 @@ class AdmissionControl final : Component, public AdmissionPolicy {
   void track_end(const PeerRecord& record);
   // Returns true once a tracked time has passed.
   bool is_revalidation_due(Instant now) const {
-    return earliest_expiry_ && *earliest_expiry_ <= wall(now);
+    return earliest_expiry_ && *earliest_expiry_ <= validation_time(now);
   }
   void reset_expiry() { earliest_expiry_.reset(); }
   void handle_timeout(Instant now);

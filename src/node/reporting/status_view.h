@@ -45,6 +45,7 @@ class StatusView : Component {
   path::Explanation path_explanation(const Id& id) const;
   // Returns the link report for REGISTER: hubs first, then peers by most recent activity.
   std::vector<wire::LinkReport> links(Instant now) const;
+  const Clock& clock() const { return clock_; }
   std::span<const std::uint64_t> drops() const { return out_.drops(); }  // by DropReason
   NodeCounters& counters() { return counters_; }
   const NodeCounters& counters() const { return counters_; }

@@ -12,7 +12,7 @@ void Evictor::handle_trust_changed(Instant now) {
   std::vector<Id> removed;
   for (const auto& [id, peer] : directory_.peers()) {
     if (trust_.may_be_outdated(peer.record)) update_record(peer.record);
-    const auto rejection = trust_.check(peer.record, wall(now));
+    const auto rejection = trust_.check(peer.record, validation_time(now));
     if (rejection && rejection->code != RejectCode::kCertificateExpired) removed.push_back(id);
   }
   revalidate_sessions(now);
@@ -40,8 +40,8 @@ void Evictor::revalidate_sessions(Instant now) {
   for (const auto& [handle, session] : sessions_.all()) {
     if (!session->id) continue;
     const Peer* peer = directory_.find(*session->id);
-    const auto rejection =
-        peer ? trust_.check(peer->record, wall(now)) : rejection_for(records::Verdict::kRevoked);
+    const auto rejection = peer ? trust_.check(peer->record, validation_time(now))
+                                : rejection_for(records::Verdict::kRevoked);
     if (rejection) {
       to_evict.emplace_back(session.get(), *rejection);
     } else {

@@ -4,11 +4,27 @@
 
 #include "base/problem_ids.h"
 #include "node/hub/registrar.h"
+#include "node/trust/borrowed_time.h"
 
 namespace ginnel::node {
 
 using wire::FrameType;
 using wire::RejectCode;
+
+namespace {
+
+// Dates are checked after signatures and standing. A hub whose certificate fails only on those
+// counts too, because the time that it failed by may be another hub's mistake.
+bool is_authenticated_hub(const Session& session, ConstBytes chain,
+                          const Result<PeerRecord, Rejection>& verdict) {
+  if (!session.has_proven_key()) return false;
+  if (verdict ? !verdict->id.is_hub() : verdict.error().code != RejectCode::kCertificateExpired)
+    return false;
+  const auto certificate = records::parse_certificate(chain);
+  return certificate && certificate->id().is_hub() && certificate->session == session.key;
+}
+
+}  // namespace
 
 void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::Route& from,
                                 ConstBytes body) {
@@ -26,6 +42,8 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
 
   const bool has_proven_key = session.has_proven_key();
   auto record = admission_.admit(now, hello->chain, has_proven_key ? &session : nullptr);
+  if (is_authenticated_hub(session, hello->chain, record))
+    borrowed_time_.handle_hub_hello(now, *hello);
   if (record && record->session_key != session.key &&
       !session_manager_.apply_key_rotation(now, session, *record)) {
     record = Fail(Rejection{
@@ -53,6 +71,14 @@ void HelloHandler::handle_hello(Instant now, Session& session, const wireguard::
     out_.forwarding_changed(session.handle);
     admission_.report_rejection(now, session, reason);
     if (is_persistent_rejection(reason.code)) session.hello.send_once();
+    // A restarted peer may need the time in a hub's HELLO before it can accept a new lease, but the
+    // session of its previous incarnation would send none.
+    if (registrar_ && reason.code == RejectCode::kCertificateExpired && session.is_ready() &&
+        session.hello.classify(hello->epoch, session.key_pair_created) ==
+            HelloExchange::Epoch::kNewer) {
+      if (session.id) session_manager_.unregister(now, *session.id);
+      session.hello.start(now);
+    }
     admission_.offer_remedy(now, session, hello->chain, reason.code);
     return reject(session, reason);
   }

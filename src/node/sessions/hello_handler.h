@@ -11,6 +11,8 @@
 
 namespace ginnel::node {
 
+class BorrowedTime;
+
 class HelloHandler : Component {
  public:
   struct Accepted {
@@ -34,7 +36,7 @@ class HelloHandler : Component {
                DuplicateDetector& duplicates, Registrar* registrar, HubClient& hub_client,
                Messaging& messaging, ElectionManager& election_manager,
                CertificateManager& certificate, Deregistration& deregistration,
-               RecordService& records)
+               RecordService& records, BorrowedTime& borrowed_time)
       : Component(context),
         delegate_(delegate),
         identity_(identity),
@@ -48,7 +50,8 @@ class HelloHandler : Component {
         election_manager_(election_manager),
         certificate_(certificate),
         deregistration_(deregistration),
-        records_(records) {}
+        records_(records),
+        borrowed_time_(borrowed_time) {}
 
   void handle_hello(Instant now, Session& session, const wireguard::Route& from, ConstBytes body);
   void handle_rejected(Instant now, Session& session, ConstBytes body);
@@ -77,6 +80,7 @@ class HelloHandler : Component {
   CertificateManager& certificate_;
   Deregistration& deregistration_;
   RecordService& records_;
+  BorrowedTime& borrowed_time_;
   Instant next_version_warning_;
 };
 

@@ -475,8 +475,12 @@ std::size_t PacketBuilder::write_hello(Instant now, Session& session, Bytes out)
   if (!config_.has_ip_stack) hello.features |= wire::kNoIpStack;
   hello.chain = self_.chain;
   hello.records_digest = records_.digest();
-  if (session.is_to_hub() || (session.id && session.id->is_hub()))
+  if (session.is_to_hub() || (session.id && session.id->is_hub())) {
     hello.software_version = config_.software_version;
+  } else if (config_.hub) {
+    hello.features |= wire::kHasTime;
+    hello.time = records::to_seconds(wall(now));
+  }
   return wire::write_frame(hello, out);
 }
 

@@ -26,7 +26,7 @@ Sessions::Sessions(NodeState& state, const Subsystems& node)
       hello(state.context(), *this, state.identity, state.directory, node.members.admission,
             manager, duplicates, registrar_of(node.hub), node.paths.hub_client, node.messaging,
             node.coordination.election, node.trust.certificate, node.trust.deregistration,
-            node.trust.replication),
+            node.trust.replication, node.trust.borrowed_time),
       evictor(state.context(), state.trust, state.directory, node.members.admission, manager,
               registrar_of(node.hub), node.paths.hub_client, node.messaging, packets),
       meter(state.context()),
@@ -72,6 +72,10 @@ void Sessions::handle_self_changed(Instant now, const PeerRecord& before) {
 // Either side may have rejected the other's certificate because of a wrong clock. A new handshake
 // makes both present them again.
 void Sessions::handle_clock_step(Instant now) {
+  // Handshakes from now on carry the new time. If a crash lost it and the clock fell back, peers
+  // would reject all later ones as replays.
+  handshakes_.record_sent(now, wireguard::Timestamp::from_wall(wall(now)));
+  if (handshakes_.take_dirty()) out_.store(handshakes_.take_unsaved());
   for (const auto& [handle, session] : sessions_.all()) {
     const bool is_rejected = session->has_key_pair && !session->hello.is_complete();
     if (is_rejected && !session->wg_client) device_.start_handshake(now, handle);

@@ -1,3 +1,3 @@
 ginnel_module(node_trust NODE
-  SOURCES certificate_manager.cc deregistration.cc record_service.cc trust.cc
+  SOURCES borrowed_time.cc certificate_manager.cc deregistration.cc record_service.cc trust.cc
   DEPS ginnel_node_core)

@@ -22,15 +22,15 @@ constexpr Nanoseconds kSuffixRemovalWindow = 10min;
 // --- Renewal
 
 // A hub's standing does not depend on the lease in its certificate.
-bool CertificateManager::is_acceptable(Instant now, const records::Membership& membership) const {
-  return !check_dates(membership, wall(now)) &&
+bool CertificateManager::is_acceptable(Wall time, const records::Membership& membership) const {
+  return !check_dates(membership, time) &&
          (config_.hub ||
           trust_.authority().check(membership.provenance()) == records::Verdict::kValid);
 }
 
-Wall CertificateManager::renewal_time(Instant now) const {
+Wall CertificateManager::renewal_time(Wall time) const {
   const records::Certificate certificate = current();
-  if (!is_acceptable(now, certificate)) return wall(now);
+  if (!is_acceptable(time, certificate)) return time;
   const auto lifetime = certificate.lifetime();
   return std::min(records::to_wall(certificate.grant().expiry),
                   certificate.not_before() + lifetime) +
@@ -38,7 +38,8 @@ Wall CertificateManager::renewal_time(Instant now) const {
 }
 
 void CertificateManager::schedule_renewal(Instant now) {
-  renew_at_ = now + std::max<Nanoseconds>(renewal_time(now) - wall(now), 0ns);
+  const Wall time = clock_.validation_time(now, current().not_before());
+  renew_at_ = now + std::max<Nanoseconds>(renewal_time(time) - time, 0ns);
 }
 
 // Asks each hub in turn, so that none can let the lease run out.
@@ -55,6 +56,8 @@ void CertificateManager::renew(Instant now) {
 
 void CertificateManager::lease_to_self(Instant now, const Address& ipv4) {
   records::Membership next = current();
+  // The lease would replace the only evidence that the clock is behind.
+  if (clock_.lead && is_clock_unset(next, wall(now))) return;
   records::Lease lease = next.grant();
   lease.ipv4 = ipv4;
   lease.expiry = records::to_seconds(wall(now) + records::kLeaseLifetime);
@@ -62,24 +65,24 @@ void CertificateManager::lease_to_self(Instant now, const Address& ipv4) {
       own_.identity, own_.network,
       {records::next_version(wall(now), next.lease->version), records::to_seconds(wall(now))},
       lease);
-  if (!is_acceptable(now, next)) return;  // the clock is out of range
+  if (!is_acceptable(wall(now), next)) return;  // the clock is out of range
   if (config_.hub) records_.publish(now, next.lease);
   reissue(now, next);
 }
 
 // The rival's lease must come from another hub. Only an ephemeral node's name can also be
 // reassigned by a single hub, which cannot forge the rival's enrollment.
-bool CertificateManager::proves_conflict(Instant now, const records::Membership& offer,
+bool CertificateManager::proves_conflict(Wall time, const records::Membership& offer,
                                          const std::optional<records::Membership>& rival) const {
   const records::Authority& authority = trust_.authority();
   if (!rival || rival->id() == self_.id || !authority.is_hub(rival->provenance().issuer) ||
-      !authority.verify_signatures(*rival) || !is_acceptable(now, *rival))
+      !authority.verify_signatures(*rival) || !is_acceptable(time, *rival))
     return false;
   const records::Certificate own = current();
   // A stolen hub could have signed any contestable_until, so the token's expiry bounds it.
   const bool is_recent =
-      wall(now) < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
-                      kConflictMemory;
+      time < records::to_wall(std::min(own.grant().contestable_until, own.terms().expiry)) +
+                 kConflictMemory;
   const bool is_concurrent = rival->lease->signer != offer.lease->signer && is_recent;
   const bool may_rename = (is_concurrent || self_.is_ephemeral) && offer.grant().has_suffix &&
                           authority.name_of(*rival) == self_.name;
@@ -93,8 +96,11 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
   if (config_.hub || !session.is_to_hub()) return out_.count_drop(DropReason::kUnauthorized);
   const std::vector<records::RecordPtr> list = records::parse_records(body);
   const auto offer = out_.parsed(records::Membership::from(list));
-  if (!offer || offer->provenance().enrollment != self_.provenance.enrollment ||
-      !is_acceptable(now, *offer) || !trust_.authority().permits(*offer) ||
+  if (!offer || offer->provenance().enrollment != self_.provenance.enrollment) return;
+  // If the offer agrees with the clock, it is the current lease that has the wrong date.
+  const bool agrees = !is_clock_unset(*offer, wall(now)) && !check_dates(*offer, wall(now));
+  const Wall time = agrees ? wall(now) : validation_time(now);
+  if (!is_acceptable(time, *offer) || !trust_.authority().permits(*offer) ||
       !trust_.authority().verify_signatures(*offer))
     return;
 
@@ -102,17 +108,17 @@ void CertificateManager::handle_lease(Instant now, Session& session, ConstBytes 
   const bool regains_name = self_.is_ephemeral && !offer->grant().has_suffix &&
                             offer->grant().ipv4 == self_.ipv4() &&
                             offer->provenance().issuer == self_.provenance.issuer &&
-                            wall(now) < records::to_wall(self_.enrolled_at) + kSuffixRemovalWindow;
+                            time < records::to_wall(self_.enrolled_at) + kSuffixRemovalWindow;
   if (offer->enrolled_name() == self_.enrolled_name && offer->grant().ipv4 == self_.ipv4()) {
     // A stolen hub could offer a lease that is about to expire, in place of a better one.
-    const bool is_improvement = !is_acceptable(now, current()) ||
-                                offer->not_after() > wall(now) + offer->lifetime() * 3 / 4;
-    if (renewal_time(now) <= wall(now) && is_improvement) reissue(now, *offer);
+    const bool is_improvement =
+        !is_acceptable(time, current()) || offer->not_after() > time + offer->lifetime() * 3 / 4;
+    if (renewal_time(time) <= time && is_improvement) reissue(now, *offer);
   } else if (regains_name) {
     reissue(now, *offer);
     out_.notice(Notice::Level::kInfo, {}, "this node is now " + self_.name);
   } else if (proves_conflict(
-                 now, *offer,
+                 time, *offer,
                  records::Membership::from(std::span(list).subspan(offer->list().size())))) {
     reissue(now, *offer);
     out_.notice(Notice::Level::kWarning, Errc::kNameClash,

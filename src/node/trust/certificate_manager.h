@@ -51,10 +51,10 @@ class CertificateManager : Component {
   };
 
   records::Certificate current() const { return records::parse_certificate(own_.chain).value(); }
-  bool is_acceptable(Instant now, const records::Membership& membership) const;
-  bool proves_conflict(Instant now, const records::Membership& offer,
+  bool is_acceptable(Wall time, const records::Membership& membership) const;
+  bool proves_conflict(Wall time, const records::Membership& offer,
                        const std::optional<records::Membership>& rival) const;
-  Wall renewal_time(Instant now) const;
+  Wall renewal_time(Wall time) const;
   void renew(Instant now);
   void lease_to_self(Instant now, const Address& ipv4);
   ByteVector sign(Instant now, const records::Membership& membership,

@@ -329,7 +329,8 @@ void RecordService::update_completeness() {
 // The override names the whole set. A switch would also let every later record pass, and so would a
 // time, since the signer chooses that.
 void RecordService::check_unreadable() {
-  const std::vector<RecordPtr> critical = critical_unreadable(authority_, clock_.wall);
+  const std::vector<RecordPtr> critical =
+      critical_unreadable(authority_, validation_time(clock_.sampled_at));
   const bool was_blocked = is_blocked();
   const bool is_ignored =
       critical.empty() || override_code(authority_) == config_.ignore_unreadable;
@@ -347,7 +348,8 @@ std::optional<Notice> RecordService::ignored_records() const {
     return Notice{Notice::Level::kWarning, HealthCode::kUnreadable,
                   describe_unreadable(authority_, *record) + effect, true};
   };
-  if (const auto critical = critical_unreadable(authority_, clock_.wall); !critical.empty())
+  if (const auto critical = critical_unreadable(authority_, validation_time(clock_.sampled_at));
+      !critical.empty())
     return warning(critical.front(),
                    "; network.ignore_unreadable ignores it, so this node may allow access that was "
                    "taken away");

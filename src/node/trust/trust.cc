@@ -3,7 +3,8 @@
 namespace ginnel::node {
 
 Trust::Trust(NodeState& state)
-    : replication(state.context(), state.identity, state.trust.authority()),
+    : borrowed_time(state),
+      replication(state.context(), state.identity, state.trust.authority()),
       registry(state.trust.authority(), state.self.identity_key),
       certificate(state.context(), state.identity, state.self, state.trust, replication),
       deregistration(state.context(), state.identity, replication),

@@ -2,6 +2,7 @@
 // current. See docs/design/authority.md and identity.md.
 #pragma once
 #include "node/core/node_state.h"
+#include "node/trust/borrowed_time.h"
 #include "node/trust/certificate_manager.h"
 #include "node/trust/deregistration.h"
 #include "node/trust/record_service.h"
@@ -18,10 +19,12 @@ class Trust {
   void handle_clock_step(Instant now);
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const {
+    if (borrowed_time.has_stepped()) return Instant{};  // immediately
     return earliest_of(replication.next_timeout(), deregistration.next_timeout(),
                        certificate.next_timeout());
   }
 
+  BorrowedTime borrowed_time;
   RecordService replication;
   const records::Registry registry;
   CertificateManager certificate;

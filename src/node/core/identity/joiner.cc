@@ -66,12 +66,21 @@ Joiner::Joiner(Options options, const LocalIdentity& identity, Rng rng, Instant 
   try_next_hub(now);
 }
 
+// Once it has a certificate, a peer can run without a clock (see BorrowedTime). A hub cannot.
+Wall Joiner::validation_time(Instant now, const records::Membership& membership) const {
+  if (identity_.role == Role::kHub || !is_clock_unset(membership, wall(now))) return wall(now);
+  return std::max(membership.not_before(), records::to_wall(membership.invitation->time));
+}
+
 // As with a hub in the token, the node learns only from the records whether this one is revoked.
 void Joiner::handle_certificate(Instant now, PathId path, const Endpoint& from,
                                 const HubCertificate& found) {
   // Anyone can forge a response, so a bad one only delays the next request.
   fetcher_.pause(found.hub, now + kEndpointTimeout);
-  const auto hub = TrustStore(options_.token.network).inspect(found.chain, wall(now));
+  const TrustStore trust(options_.token.network);
+  const auto certificate = trust.parse(found.chain);
+  const auto hub =
+      trust.inspect(found.chain, certificate ? validation_time(now, *certificate) : wall(now));
   const auto& pinned = options_.via[found.hub].key;
   if (!hub) {
     refusals_[found.hub] = hub.error().text;
@@ -222,7 +231,7 @@ void Joiner::handle_joined(Instant now, Attempt& attempt, const wire::Joined& jo
       membership->id() != identity_.id())
     return fail(attempt, {RejectCode::kMalformed,
                           "the hub issued an invalid lease, or one for a different node"});
-  if (auto rejection = check_dates(*membership, wall(now))) {
+  if (auto rejection = check_dates(*membership, validation_time(now, *membership))) {
     const Nanoseconds ahead = membership->not_before() - wall(now);
     if (std::chrono::abs(ahead) >= kClockSkewMax) rejection->hub_clock_offset = ahead;
     return fail(attempt, *rejection);

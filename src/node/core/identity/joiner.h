@@ -87,6 +87,7 @@ class Joiner {
   static constexpr Nanoseconds kResponseTimeout = 5s;
 
   Wall wall(Instant now) const { return wall_at_start_ + (now - start_); }
+  Wall validation_time(Instant now, const records::Membership& membership) const;
   void try_next_hub(Instant now);
   void handle_certificate(Instant now, PathId path, const Endpoint& from,
                           const HubCertificate& found);

@@ -35,6 +35,10 @@ std::optional<Rejection> check_dates(const records::Membership& membership, Wall
   return std::nullopt;
 }
 
+bool is_clock_unset(const records::Membership& membership, Wall wall) {
+  return wall + records::kClockGrace < records::to_wall(membership.appointment->time);
+}
+
 Result<records::Certificate, Rejection> TrustStore::parse(ConstBytes chain) const {
   auto certificate = records::parse_certificate(chain);
   if (!certificate)

@@ -20,6 +20,9 @@ struct Rejection {
 // These return nullopt if there is no reason to reject.
 std::optional<Rejection> rejection_for(records::Verdict verdict);
 std::optional<Rejection> check_dates(const records::Membership& membership, Wall wall);
+// Whether `wall` is earlier than the appointment of the admin who invited the node. The root key
+// has signed that date, so unlike the date of a lease, it shows which clock is wrong.
+bool is_clock_unset(const records::Membership& membership, Wall wall);
 
 class TrustStore {
  public:

@@ -60,6 +60,7 @@ void GossipCluster::start(Instant now, const PersistentState& stored, Rng rng) {
                                                      .directory_service = directory_service_,
                                                      .work = &work_},
                                      directory_, trust_.pins(), std::move(rng), now);
+  set_clock(now, wall(now));
 }
 
 // A peer waits indefinitely, since it depends on its hubs anyway.
@@ -143,13 +144,14 @@ void GossipCluster::rename(Instant now, Rng rng) {
   gossip_->rename(
       {.self = self_, .identity = identity_, .config = *config_.gossip, .wall = wall(now)},
       std::move(rng), now);
+  set_clock(now, wall(now));
   await_sync(now, was_synced);
   published_.reset();
   handle_nodes_changed(now);
 }
 
 void GossipCluster::set_clock(Instant now, Wall wall) {
-  if (gossip_) gossip_->agent().set_clock(now, wall);
+  if (gossip_) gossip_->agent().set_clock(now, wall, clock_.lead.value_or(0ns));
 }
 
 void GossipCluster::handle_nodes_changed(Instant now) {

@@ -499,6 +499,9 @@ TEST_F(HostileGossip, ForgedOrReplayedEventDoesNotPassRules) {
   EXPECT_FALSE(reaches_bob("forged", mallory_, 0s));
   EXPECT_FALSE(reaches_bob("replayed", alice_->identity, 1h));
   EXPECT_TRUE(reaches_bob("genuine", alice_->identity, 0s));
+  bob_->node->set_wall(wire_.now(), Wall{});
+  EXPECT_FALSE(reaches_bob("replayed in 1970", alice_->identity, 1h));
+  EXPECT_TRUE(reaches_bob("genuine in 1970", alice_->identity, 0s));
 }
 
 TEST_F(HostileGossip, OldQueryCannotBeReplayedEvenWithoutRules) {

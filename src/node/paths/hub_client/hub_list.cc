@@ -193,7 +193,9 @@ void HubClient::handle_stun_response(Instant now, const Endpoint& from, ConstByt
   const auto found = certificate_fetcher_.handle_response(now, from, bytes);
   if (!found) return;
   ConfiguredHub& hub = configured_[found->hub];
-  const auto record = trust_.inspect(found->chain, wall(now));
+  const auto certificate = trust_.parse(found->chain);
+  const auto record = trust_.inspect(
+      found->chain, clock_.validation_time(now, certificate ? certificate->not_before() : Wall{}));
   if (record && record->id.is_hub()) {
     hub.wrong_network = false;
     hub.found_at = nat64_.original(from);

@@ -45,6 +45,10 @@ HubSymptoms HubClient::collect_symptoms(const Session& hub) const {
     const auto last_received = hub.last_activity();
     if (!last_received || response->at > *last_received) out.responds = true;
     if (!response->clock) continue;
+    // A clock that is behind explains no failure as long as the borrowed time is right.
+    if (clock_.lead &&
+        std::chrono::abs(*response->clock - validation_time(response->at)) < kClockSkewMax)
+      continue;
     out.clock = wall(response->at);
     out.clock_ahead = *response->clock - out.clock;
   }

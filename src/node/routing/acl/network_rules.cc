@@ -60,7 +60,7 @@ void NetworkRules::refresh(Instant now) {
     const auto& [policy, rollback_seconds] = pending->as<records::PendingPolicy>();
     const auto signed_at = authority_.set().find(pending->hash)->signed_at;
     // The age is only the sender's word, so an old trial must not be replayed to a new node.
-    const bool is_recent = is_recent_trial(*pending, wall(now));
+    const bool is_recent = is_recent_trial(*pending, validation_time(now));
     if (is_recent && signed_at && now < *signed_at + rollback_seconds * 1s) {
       rollback_at_ = *signed_at + rollback_seconds * 1s;
       in_effect_ = pending;

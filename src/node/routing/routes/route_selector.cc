@@ -324,7 +324,7 @@ void RouteSelector::advertise(Instant now) {
 void RouteSelector::handle_timeout(Instant now) {
   mark_changed_peers_stale();
   if (!stale_.empty()) schedule_reconcile(now);
-  if (const auto end = wg_clients_.next_end(); end && *end <= wall(now)) reconcile(now);
+  if (const auto end = wg_clients_.next_end(); end && *end <= validation_time(now)) reconcile(now);
   if (next_reconcile_ && *next_reconcile_ <= now) reconcile(now);
   if (next_health_check_ && *next_health_check_ <= now) check_routers(now);
 }

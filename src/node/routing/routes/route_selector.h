@@ -82,7 +82,7 @@ class RouteSelector : Component {
   std::optional<Instant> next_timeout() const {
     const auto next = earlier(next_reconcile_, next_health_check_);
     const auto client_end = wg_clients_.next_end();
-    return client_end ? earlier(next, clock_.to_instant(*client_end)) : next;
+    return client_end ? earlier(next, clock_.deadline_for(*client_end)) : next;
   }
 
  private:

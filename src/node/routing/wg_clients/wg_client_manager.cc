@@ -85,7 +85,7 @@ void WgClientManager::reconcile(Instant now) {
       continue;
     std::erase_if(client.addresses, [&](const Address& address) { return !is_usable(address); });
     const Wall end = records::end_of(client.tenure);
-    const bool has_ended = end <= wall(now);
+    const bool has_ended = end <= validation_time(now);
     if (client.tenure.end != 0 && !has_ended) next_end_ = std::min(end, next_end_.value_or(end));
     list.add(client, has_ended || client.is_orphaned);
   }
