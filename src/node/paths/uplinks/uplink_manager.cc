@@ -22,9 +22,9 @@ constexpr TokenBucket kProbeBursts{6, 20min}, kEarlyProbes{120, 1min};
 // Each probe goes to two hubs, so that the loss of one does not count against the uplink.
 constexpr std::size_t kProbedHubs = 2;
 constexpr Nanoseconds kMeteredProbeInterval = 90s;  // within the monitor's window for loss
-// Added to the RTT of a metered backup. With kUplinkPolicy, even a geostationary link then keeps
-// the traffic, but one that loses half of the probes does not.
-constexpr Nanoseconds kMeteredCost = 500ms;
+// Added to the RTT of a metered backup, so that it does not replace an uplink that is merely slow.
+// Twice as much would keep the traffic on an uplink that loses 40% of the packets each way.
+constexpr Nanoseconds kMeteredCost = 250ms;
 // An uplink that fails sooner after it is selected has not been worth the pause.
 constexpr Nanoseconds kUsefulUptime = 2s;
 
