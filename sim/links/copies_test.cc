@@ -236,7 +236,8 @@ TEST_P(Copies, TransfersStayOnOnePathAndSinglePacketsDoNotWakeTheStandby) {
 
 TEST_P(Copies, ControlPacketsKeepTheirCopiesAtTheRateLimit) {
   std::vector<Stream> streams{{alice_, peer_}};
-  for (std::uint16_t port = 1; port <= 3; ++port) streams.push_back({alice_, peer_, 1000, 6ms, port});
+  for (std::uint16_t port = 1; port <= 3; ++port)
+    streams.push_back({alice_, peer_, 1000, 6ms, port});
   run(streams, 5s);
   count_standby_packets();
   run(streams, 20s);

@@ -315,6 +315,21 @@ TEST_P(Uplinks, MeteredStandbyIsLeftSoonAfterAnyOutage) {
   }
 }
 
+TEST_P(Uplinks, MeteredStandbyThatWasDownTakesOverAndIsLeftSoon) {
+  set_metered(true);
+  for (int i = 0; i < 3; ++i) {
+    cut(kLte);
+    world_.run_for(7min + rng_.between(0s, 90s));
+    cut(kFiber);
+    chat(10s, 1s);
+    heal(kLte);
+    ASSERT_TRUE(network_.wait(32s, [&] { return selected() == kLte; }, 100ms)) << i;
+    heal(kFiber);
+    ASSERT_TRUE(network_.wait(15s, [&] { return selected() == kFiber; }, 100ms)) << i;
+    chat(10s, 1s);
+  }
+}
+
 TEST_P(Uplinks, MeteredStandbyIsLeftSoonAfterTheRouteReturns) {
   set_metered(true);
   node::Node& alice = *network_.node(alice_);

@@ -85,7 +85,7 @@ struct Settings {
   // message of RecordService::incompleteness() has the value.
   std::string ignore_unreadable{};
   bool metered = false;  // every uplink is; see IdleTracker::is_metered()
-  bool copies = false;                                // see CopyManager
+  bool copies = false;   // see CopyManager
   std::uint64_t copy_rate = defaults::kCopyRate / 8;  // bytes per second; more than 0
 };
 

@@ -439,7 +439,7 @@ PacketBuilder::Composed PacketBuilder::compose(Instant now, Session& session, bo
   const bool has_payload = has_session_traffic(out.subspan(hello_size, size - hello_size));
   if (has_payload) session.mark_used(now);
   // The flag only affects how the peer sends streams, so an unused session is spared the HELLO.
-  if (has_payload) session.hello.set_metered(now, idle_.is_metered());
+  if (!messages.empty()) session.hello.set_metered(now, idle_.is_metered());
   if (size < kFramesMax)
     size += cluster_.write_frames(now, session, packet, rest(kFramesMax), hello_size > 0);
   if (size > 0 && session.link()) size += session.link()->write_ack(now, rest(kFramesMax));

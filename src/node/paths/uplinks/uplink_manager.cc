@@ -291,7 +291,8 @@ bool UplinkManager::handle_timeout(Instant now) {
                              explanation_.last_change != path::Verdict::kFailover ||
                              current.monitor.last_received() > selected_at_;
     if (is_at_fault && verdict != path::Verdict::kPreferredUp)
-      hold_down_selected(now, local_endpoints_.uplinks()[index], state(now) == State::kSilent);
+      hold_down_selected(now, local_endpoints_.uplinks()[index],
+                         option(now, selected_).health == path::Health::kDead);
     move_to(now, index, verdict);
     return true;
   }
@@ -322,8 +323,8 @@ Nanoseconds UplinkManager::probe_interval(Instant now, std::size_t index) {
   Entry& entry = entries_[index];
   const Entry& current = entries_[selected_];
   const auto last_probe = entry.monitor.last_probe();
-  const Nanoseconds longest =
-      index > selected_ && is_metered(index) ? kMeteredProbeInterval : kStandbyProbeInterval;
+  const bool saves_data = index > selected_ && is_metered(index) && state(now) == State::kConnected;
+  const Nanoseconds longest = saves_data ? kMeteredProbeInterval : kStandbyProbeInterval;
   // Silence on the selected uplink calls for a probe on the others, and their answers for one on
   // it.
   const auto has_answered = [&](const Entry& other) { return other.confirmed_at > last_probe; };
