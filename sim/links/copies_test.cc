@@ -289,6 +289,17 @@ TEST_P(Copies, UseAnotherHubIfTheStandbyCannotReachOne) {
   }
 }
 
+TEST_P(Copies, MeteredPeerSendsThemOnlyByItsOwnChoice) {
+  node::Settings settings;
+  settings.metered = true;
+  for (const bool agrees : {false, true}) {
+    settings.copies = agrees;
+    network_.node(peer_)->change_settings(settings);
+    run(call(), 3s);
+    EXPECT_EQ(status(peer_, alice_).is_active, agrees);
+  }
+}
+
 // The hub cannot tell this from a forged source address.
 TEST_P(Copies, NeedProofThatTheStandbyReceives) {
   wan(alice_, 1).down.set_filter([&](Instant, const Packet&) { return ++standby_packets_ < 0; });

@@ -246,6 +246,7 @@ void CopyManager::handle_frame(Instant now, Session& session, const wire::Frame&
     ++state.counts.came_first;
     deliver(*packet);
   } else if (const auto request = out_.parsed(wire::parse<wire::CopyRequest>(frame.body))) {
+    if (idle_.is_metered() && !config_.copies) return;  // this node would pay for them
     if (!std::exchange(state_of(session).request, Request{*request, now + kCopyRequestLease}))
       out_.forwarding_changed(session.handle);
     next_tick_ = next_tick_.value_or(now + kCopyTick);
