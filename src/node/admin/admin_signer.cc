@@ -73,6 +73,9 @@ Result<void, Error> AdminSigner::check(const std::string& action) const {
   };
   if (auto allowed = check_network(action); !allowed) return allowed;
   if (!own_.admin_key) return deny("this node has no admin key");
+  if (clock_.lead)
+    return Fail(Error{Errc::kClock, "cannot " + action + ": this host's clock is behind",
+                      "synchronize the clock"});
   // A peer's own copy can be old, and nobody else would learn of the change.
   if (!config_.hub && !records_.is_synced_with_a_hub())
     return Fail(Error{Errc::kHubUnreachable, "cannot " + action + ": no hub is reachable",

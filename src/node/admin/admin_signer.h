@@ -33,7 +33,8 @@ class AdminSigner : Component {
   records::RecordPtr appointment() const;
 
   // `action` completes "cannot ...". Errors: kSharedSecret, kDenied (no admin key, or one that was
-  // removed or belongs to another node), kHubUnreachable (not synced with a hub; may be retried).
+  // removed or belongs to another node), kHubUnreachable (not synced with a hub; may be retried),
+  // kClock (the records would have a wrong date).
   Result<void, Error> check(const std::string& action) const;
   // Only checks that the network can be administered at all.
   Result<void, Error> check_network(const std::string& action) const;

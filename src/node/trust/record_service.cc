@@ -570,7 +570,8 @@ void RecordService::handle_timeout(Instant now) {
   // Needs no timer of its own, since heartbeats are far more frequent.
   if (next_expiry_ <= now) {
     next_expiry_ = now + kRecordExpiryInterval;
-    if (collector_.collect(wall(now), authority_.admin_key_of(self_.id) != nullptr))
+    // Records that arrive in 1970 would later seem to have been held for decades.
+    if (!clock_.lead && collector_.collect(wall(now), authority_.admin_key_of(self_.id) != nullptr))
       out_.store("held-since", collector_.write());
     check_unreadable();
     commit(self_.id);

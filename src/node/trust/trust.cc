@@ -21,7 +21,7 @@ void Trust::handle_store_failed(std::uint64_t ticket) {
 }
 
 void Trust::handle_clock_step(Instant now) {
-  certificate.schedule_renewal(now);
+  certificate.handle_trust_changed(now);
   replication.sync_all();
 }
 

@@ -192,6 +192,26 @@ TEST_F(WrongClock, SettingTheClockLosesNothing) {
     EXPECT_FALSE(std::holds_alternative<HubChanged>(event));
 }
 
+TEST_F(WrongClock, RenewalIn1970RaisesTheFloorOnceTheClockIsSet) {
+  park_car(45 * kDay);
+  boot("car", k1970);
+  ASSERT_TRUE(gets_online());
+  wait(1min);
+  ASSERT_GT(certificate().not_before(), wall() + -kDay);
+  at("car").set_wall(now(), wall());
+  wait(5s);
+  boot("car", k1970);
+  EXPECT_LT(error(), kDay);  // before any hub has responded
+}
+
+TEST_F(WrongClock, AdminSignsNothingWithTheWrongDate) {
+  make_admin(*machines_.at("car"));
+  wait(3s);
+  boot("car", k1970);
+  ASSERT_TRUE(gets_online());
+  EXPECT_EQ(at("car").admin().invite(now(), {}).error().code, Errc::kClock);
+}
+
 TEST_F(WrongClock, PowerCutJustAfterTheClockIsSetDoesNotLockOut) {
   park_car(5 * kDay);
   stop("hub-b");
