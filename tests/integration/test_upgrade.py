@@ -471,3 +471,24 @@ def test_copies_fall_back_to_failover(old, new, old_role, reason):
             lab.wait_for_states(eth0="down", eth1="active")
             udp.wait_for_packets(10)
             udp.assert_delivered_once(udp.wait_for_packets(50))
+
+
+@pytest.mark.parametrize("hub_release", ["old", "new"])
+def test_peer_in_1970_reaches_the_previous_release(old, new, hub_release, skew_library, private_network, workdir, exit_stack):
+    hub = start_hub(str(old.dir / "ginnel"), workdir)
+    exit_stack.callback(hub.shut_down)
+    nodes = []
+    for build in (old, new):
+        node = Daemon(str(build.dir / "ginnel"), f"{hub.dir}-{build.name}")
+        exit_stack.callback(node.shut_down)
+        node.run("join", "--token-file", "-", "--name", build.name, "--no-tun", input=hub.run("invite"))
+        nodes.append(node)
+    if hub_release == "new":
+        hub.stop()
+        hub.program = str(new.dir / "ginnel")
+        hub.up()
+    nodes[1].environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(-int(time.time()))}
+    for node in nodes:
+        node.up(wait_online=True)
+    for node, other in zip(nodes, ("new", "old")):
+        eventually(f"{other} responds", lambda: not node.call("ping", other, "-c1").returncode)
