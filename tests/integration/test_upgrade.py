@@ -1,5 +1,6 @@
 """Upgrades a running network from the real previous release, and rolls it back. Run it with `./dev nightly upgrade`."""
 import collections
+import contextlib
 import itertools
 import json
 import queue
@@ -23,7 +24,11 @@ from support.numbered_udp import NumberedUdp
 from support.polling import TIMEOUT, wait_until
 from support.probes import query_dns
 from support.program import Program
-from support.upgrade.network import RECOVERY_SECONDS, Build, Network, eventually
+from support.upgrade.gossip import Gossip, start_agents
+from support.upgrade.jobs import Jobs
+from support.upgrade.network import Build, Network, eventually
+from support.upgrade.ports import PublishedPorts
+from support.upgrade.steps import Steps
 from support.upgrade.workloads import Kv, Lock, Messaging, Tcp, start_phone, worker_command
 from support.uplink_lab import uplink_lab
 from support.wireguard_go import WireGuardGo
@@ -47,47 +52,66 @@ def python_environment(build):
     return {"PYTHONPATH": str(build.dir / "python")}
 
 
+def direction(build):
+    return {"new": "upgrade", "old": "rollback"}[build.name]
+
+
 class Rollout:
     """Changes the version of one node at a time, and requires everything to work again after each."""
 
     def __init__(self, network, seed, exit_stack):
-        self.network, self.rng, self.steps = network, random.Random(seed), itertools.count()
+        self.network, self.rng = network, random.Random(seed)
         self.identities = {node: node.identity() for node in network.daemons}
-        peers = [network.alice, network.bob]
+        hub, alice, bob = network.hub, network.alice, network.bob
         self.messaging = Messaging(network, random.Random(seed), exit_stack)
-        self.workloads = [Tcp(network.bob, network.alice, exit_stack), Tcp(network.alice, network.hubs[-1], exit_stack),
-                          Tcp(start_phone(network, exit_stack), network.bob, exit_stack), self.messaging]
+        self.jobs = Jobs(alice, bob, exit_stack, network.workdir)
+        workloads = [Tcp(bob, alice, exit_stack, "relayed TCP"), Tcp(alice, network.hubs[-1], exit_stack, "direct TCP"),
+                     Tcp(start_phone(network, exit_stack), bob, exit_stack, "WireGuard client's TCP", [hub.name]),
+                     PublishedPorts(bob, alice, hub, exit_stack), Gossip(network.daemons, exit_stack), self.messaging, self.jobs]
         if not network.uses_shared_secret:  # such a network has no election, locks or kv
-            self.workloads += [Lock(peers, exit_stack, network.workdir), Kv(peers, exit_stack)]
+            workloads += [Lock([alice, bob], exit_stack, network.workdir), Kv([alice, bob], hub, exit_stack)]
+        self.steps = Steps(workloads, exit_stack)
         self.verify("the start")
+
+    @contextlib.contextmanager
+    def step(self, description, restarted=None):
+        with self.steps.step(description, restarted):
+            yield
+            self.steps.wait_for_progress(description)
+            assert {node: node.identity() for node in self.network.daemons} == self.identities
+            eventually("alice and bob use a relay", lambda: self.network.alice.path_kind(self.network.bob) in RELAYED)
+            self.verify_hubs()
+
+    def verify(self, occasion):
+        with self.step(f"nothing, after {occasion}"):
+            pass
+
+    def role(self, node):
+        if node not in self.network.hubs:
+            return "peer" if node in self.network.daemons else "embedded node"
+        return "Master" if not self.network.uses_shared_secret and node.json("master")["here"] else "hub"
 
     def install(self, build):
         """Installs the build everywhere, in random order. Yields each node once it has changed."""
         for node in self.rng.sample(self.network.members, len(self.network.members)):
-            with self.messaging.stopped(node.name):
-                node.install(build)
-                if node in self.network.daemons:
-                    node.stop()
-                    assert node.process.returncode == 0
-                    node.up()
-            self.verify(f"installing the {build.name} version on {node.name}")
+            with self.step(f"{direction(build)} of the {self.role(node)} {node.name}", node.name):
+                with self.messaging.stopped(node.name):
+                    node.install(build)
+                    if node in self.network.daemons:
+                        node.stop()
+                        assert node.process.returncode == 0
+                        node.up()
+            # A package restarts only the daemon, so an attached program keeps its library until it is restarted too.
+            if node in self.jobs.roles:
+                with self.step(f"{direction(build)} of the {self.jobs.roles[node]} on {node.name}", self.jobs.roles[node]):
+                    self.jobs.restart(node)
             yield node
 
-    def progress(self):
-        return {name: count for workload in self.workloads for name, count in workload.progress().items()}
-
-    def verify(self, occasion):
-        network, start, before = self.network, time.monotonic(), self.progress()
-
-        def stalled():
-            return [name for name, count in self.progress().items() if count == before[name]]
-
-        assert wait_until(lambda: not stalled(), RECOVERY_SECONDS), f"stalled after {occasion}: {stalled()}"
-        assert {node: node.identity() for node in network.daemons} == self.identities
-        eventually("alice and bob use a relay", lambda: network.alice.path_kind(network.bob) in RELAYED)
-        self.verify_hubs()
-        self.verify_gossip()
-        print(f"everything works {time.monotonic() - start:.0f} s after {occasion}", flush=True)
+    def raise_level(self):
+        with self.step("raising the level"):
+            self.network.hub.cli("level", "--raise")
+            for node in self.network.daemons:
+                eventually(f"{node.name} is at the new level", lambda: node.json("level")["level"] == 3)
 
     def verify_hubs(self):
         """With several hubs, the workloads would not notice that one of them is cut off."""
@@ -103,17 +127,8 @@ class Rollout:
         if not self.network.uses_shared_secret:
             eventually("the hubs agree on a Master", has_one_master)
 
-    def verify_gossip(self):
-        step, names = str(next(self.steps)), {node.name for node in self.network.daemons}
-        for node in self.network.daemons:
-            node.cli("tags", f"step={step}")
-        for node in self.network.daemons:
-            eventually(f"{node.name} learns the new tags", lambda: names == {
-                row["name"] for row in node.json("members")["members"] if row["tags"].get("step") == step})
-
     def finish(self):
-        for workload in self.workloads:
-            workload.finish()
+        self.steps.finish()
 
 
 class Administration:
@@ -202,6 +217,14 @@ def test_upgrade_and_roll_back(old, new, seed, workdir, exit_stack):
     assert_connected(straggler, network)
     administration.enroll(administration.guest(new), oldest_token, hub)
     rollout.verify("the last join")
+
+    refusal = hub.call("level", "--raise")
+    assert refusal.returncode and straggler.name in refusal.stdout + refusal.stderr
+    restart_with(straggler, new)
+    eventually("every node is ready", lambda: "E_LEVEL" in hub.health_codes())
+    rollout.raise_level()
+    administration.apply_policy(hub)
+    assert_connected(straggler, network)
     rollout.finish()
 
 
@@ -245,6 +268,18 @@ def test_shared_secret_network(old, new, seed, workdir, exit_stack):
         assert_connected(guest, network)
         guest.stop()
     rollout.finish()
+
+
+@pytest.mark.parametrize("seed_joins", [False, True])
+def test_standalone_gossip_cluster(old, new, seed_joins, seed, private_network, workdir, exit_stack):
+    """A seed that has no --join of its own depends on the others, or on the members that it has saved."""
+    agents, rng = start_agents(old, seed_joins, workdir, exit_stack), random.Random(seed)
+    steps = Steps([Gossip(agents, exit_stack)], exit_stack)
+    for build in (new, old, new):
+        for agent in rng.sample(agents, len(agents)):
+            with steps.step(f"{direction(build)} of {agent.name}", agent.name):
+                restart_with(agent, build)
+    steps.finish()
 
 
 def restart_with(node, build):

@@ -4,8 +4,10 @@ import collections
 import contextlib
 import itertools
 import re
+import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
 
 from support import lock_history, tcp_flow
 from support.invariant.cluster import SUBSCRIBE_VERBS
@@ -14,10 +16,27 @@ from support.upgrade.network import eventually
 from support.wireguard_go import WireGuardGo
 
 
+class Activity(NamedTuple):
+    kind: str
+    nodes: tuple  # the names of those without which it cannot work
+
+    def __repr__(self):
+        return f"{self.kind} ({', '.join(self.nodes)})"
+
+
 class Workload(abc.ABC):
     @abc.abstractmethod
     def progress(self):
-        """Returns a count of successes for each activity. In a working network, all of them keep growing."""
+        """Returns a value for each Activity, such as a count of successes. In a working network, all of them keep changing."""
+
+    def frequent_progress(self):
+        """Like progress(), for the activities that succeed so often that a gap between two successes is a pause."""
+        return self.progress()
+
+    @contextlib.contextmanager
+    def during(self, step):
+        """Surrounds a Step and the recovery from it. Checks what must survive it, and adds the rest to its incidents."""
+        yield
 
     @abc.abstractmethod
     def finish(self):
@@ -45,16 +64,36 @@ class Repeater:
         self._future.result()
 
 
+class Failures:
+    """The commands that have failed, and which a user would have to repeat."""
+
+    def __init__(self):
+        self.descriptions = []
+
+    def add(self, what, result):
+        if result.returncode:
+            code = re.search(r"E_[A-Z_]+", result.stderr)
+            self.descriptions.append(f"{what} failed with {code[0] if code else result.returncode}")
+
+    @contextlib.contextmanager
+    def during(self, step):
+        known = len(self.descriptions)
+        yield
+        step.incidents += sorted(set(self.descriptions[known:]))
+
+
 class Tcp(Workload):
     """One connection over the overlay, which must last for the whole test."""
 
-    def __init__(self, client, server, exit_stack):
+    def __init__(self, client, server, exit_stack, kind="TCP", via=()):
         eventually(f"{client.name} reaches {server.name}",
                    lambda: " 1 received" in client.ns.run("ping", "-c1", "-W1", server.addresses[0], check=False))
         near, far = map(exit_stack.enter_context, tcp_flow.connect(client, server))
         self.ns = client.ns
-        self.flows = {f"TCP from {client.name} to {server.name}": tcp_flow.Flow(near, far, period=0.2),
-                      f"TCP from {server.name} to {client.name}": tcp_flow.Flow(far, near, period=0.2)}
+        for end in (near, far):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"cubic")
+        self.flows = {Activity(kind, (client.name, server.name, *via)): tcp_flow.Flow(near, far, period=0.2),
+                      Activity(kind, (server.name, client.name, *via)): tcp_flow.Flow(far, near, period=0.2)}
 
     def progress(self):
         for name, flow in self.flows.items():
@@ -81,13 +120,24 @@ class Lock(Workload):
 
     def __init__(self, nodes, exit_stack, workdir):
         self.nodes, self.history = nodes, lock_history.LockHistory(workdir, "lock")
-        self.repeaters = [Repeater(exit_stack, 0.3, node.call, *self.history.job(node.name, 1)) for node in nodes]
+        self.failures = Failures()
+        self.repeaters = [Repeater(exit_stack, 0.3, self._hold, node) for node in nodes]
+
+    def _hold(self, node):
+        self.failures.add(f"lock on {node.name}", node.call(*self.history.job(node.name, 1)))
+
+    def during(self, step):
+        return self.failures.during(step)
+
+    def frequent_progress(self):
+        """The holder keeps appending to the history, whichever node it is."""
+        return {Activity("lock", tuple(node.name for node in self.nodes)): self.history.path.stat().st_size}
 
     def progress(self):
         for repeater in self.repeaters:
             repeater.check()
         grants = collections.Counter(event.host for event in set(self.history.events()))
-        return {f"lock on {node.name}": grants[node.name] for node in self.nodes}
+        return {Activity("lock", (node.name,)): grants[node.name] for node in self.nodes}
 
     def finish(self):
         for repeater in self.repeaters:
@@ -98,21 +148,26 @@ class Lock(Workload):
 class Kv(Workload):
     """Each write has a key of its own, so that a later write cannot hide its loss."""
 
-    def __init__(self, nodes, exit_stack):
+    def __init__(self, nodes, store, exit_stack):
         self.acknowledged = {node: [] for node in nodes}  # (key, value, revision)
+        self.store, self.failures = store, Failures()
         self.repeaters = [Repeater(exit_stack, 0.5, self._put, node, itertools.count()) for node in nodes]
 
     def _put(self, node, numbers):
         number = next(numbers)
         key, value = f"{node.name}/{number}", f"{number} from the {node.build.name} version"
         result = node.call("kv", "put", key, value)
+        self.failures.add(f"kv put on {node.name}", result)
         if result.returncode == 0:
             self.acknowledged[node].append((key, value, int(result.stdout)))
+
+    def during(self, step):
+        return self.failures.during(step)
 
     def progress(self):
         for repeater in self.repeaters:
             repeater.check()
-        return {f"kv on {node.name}": len(writes) for node, writes in self.acknowledged.items()}
+        return {Activity("kv", (node.name, self.store.name)): len(writes) for node, writes in self.acknowledged.items()}
 
     def finish(self):
         for repeater in self.repeaters:
@@ -149,6 +204,9 @@ class Messaging(WorkerProcesses, Workload):
         for name in self.nodes:
             self._start_worker(name)
         self.repeater = Repeater(exit_stack, 0.04, self._step, itertools.cycle(self.flows))
+        # Each of those flows has its turn only every few seconds, which would hide a shorter pause.
+        self.frequent_flows = [("request", *pair) for pair in itertools.pairwise([*self.nodes, self.nodes[0]])]
+        self.frequent_repeater = Repeater(exit_stack, 0.1, self._step, itertools.cycle(self.frequent_flows))
 
     def _launch(self, program):
         node = self.members[program.node]
@@ -189,22 +247,30 @@ class Messaging(WorkerProcesses, Workload):
             eventually(f"the worker on {name} starts", lambda: self.programs[name].is_started)
 
     def progress(self):
+        return self._latest_successes(self.flows)
+
+    def frequent_progress(self):
+        return self._latest_successes(self.frequent_flows)
+
+    def _latest_successes(self, flows):
         """Counts by command ID, which lets the search stop at the latest success of each flow."""
         self.repeater.check()
+        self.frequent_repeater.check()
         latest = {}
         with self.mutex:
             for command in reversed(self.history.commands):
-                if len(latest) == len(self.flows):
+                if len(latest) == len(flows):
                     break
                 if command.result != "OK":
                     continue
                 for event in command.all("handled") + command.all("read"):
-                    if event.program.node != command.program.node:
-                        latest.setdefault((command.verb, command.program.node, event.program.node), command.id)
-        return {"{} from {} to {}".format(*flow): latest.get(flow, 0) for flow in self.flows}
+                    if (flow := (command.verb, command.program.node, event.program.node)) in flows:
+                        latest.setdefault(flow, command.id)
+        return {Activity(flow[0], flow[1:]): latest.get(flow, 0) for flow in flows}
 
     def finish(self):
         self.repeater.stop()
+        self.frequent_repeater.stop()
         for name in self.nodes:
             self.command(name, "on_message", "inline", channel="parked")
         self.check()
