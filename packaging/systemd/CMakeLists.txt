@@ -1,6 +1,13 @@
 # The daemon's units share one list of sandboxing directives.
 file(READ hardening.conf GINNEL_UNIT_HARDENING)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS hardening.conf)
+# Debian 12's ISA-L for arm64 has text relocations, so the loader must write to its code.
+execute_process(COMMAND ${CMAKE_OBJDUMP} -p ${GINNEL_ISAL_LINK_LIBRARIES}
+  OUTPUT_VARIABLE isal_headers ERROR_QUIET)
+if(isal_headers MATCHES "TEXTREL")
+  string(REPLACE "MemoryDenyWriteExecute=yes" "MemoryDenyWriteExecute=no"
+    GINNEL_UNIT_HARDENING "${GINNEL_UNIT_HARDENING}")
+endif()
 foreach(unit ginnel.service ginnel@.service)
   configure_file(${unit}.in ${unit} @ONLY)
 endforeach()

@@ -116,6 +116,10 @@ def test_apt_repository(arch, artifact, workdir, exit_stack, monkeypatch):
     output, version = install()
     assert version == first, output
 
+    # systemd does not run here. Under this directive, the loader would fail on a text relocation.
+    if "MemoryDenyWriteExecute=yes" in (root / "lib/systemd/system/ginnel.service").read_text():
+        assert "TEXTREL" not in sh(f"readelf --dynamic {root}/usr/lib/a*-linux-gnu*/lib*.so.*")
+
     second = first + "+1"
     sh(f"""cd {work}; dpkg-deb -R {package} next; sed -i '/^Version/s/$/+1/' next/DEBIAN/control
            dpkg-deb -Znone -b next {repository}
