@@ -222,7 +222,7 @@ void CopyManager::send_copy(Instant now, Session& session, const CopyRoute& rout
 // --- Receiving
 
 // A peer that restarts counts from zero again. A late copy from its previous run would move the
-// window far ahead, and so block the new packets for good, which is why it names its epoch.
+// window far ahead, and so block the new packets, which is why it names its epoch.
 bool CopyManager::accept(const Session& session, std::uint64_t sequence) {
   State& state = state_of(session);
   const std::uint64_t epoch = session.hello.peer_epoch();
