@@ -26,6 +26,7 @@ class WrongClock : public AdministeredNetwork {
     wait(3s);
     for (const char* name : {"gw", "car"}) ASSERT_TRUE(add(name, invite()));
     at("gw").routes().set_policy(now(), {.advertised = {kDepot}});
+    accept_routes();
     wait(10s);
   }
 
@@ -39,8 +40,10 @@ class WrongClock : public AdministeredNetwork {
   // Cuts the power, and starts the machine with its clock at `date`.
   void boot(const std::string& name, Wall date) {
     with_clock(date, [&] { restart(name); });
-    if (name == "car")
-      at(name).routes().set_policy(now(), {.accept = {*AcceptRule::parse("any via gw")}});
+    if (name == "car") accept_routes();
+  }
+  void accept_routes() {
+    at("car").routes().set_policy(now(), {.accept = {*AcceptRule::parse("any via gw")}});
   }
   // The others keep running, and renew their certificates.
   void park_car(Nanoseconds time) {
@@ -188,8 +191,10 @@ TEST_F(WrongClock, SettingTheClockLosesNothing) {
   wait(5min);
   EXPECT_FALSE(clock().lead);
   EXPECT_TRUE(std::ranges::includes(rows(""), before));
-  for (const Event& event : machines_.at("car")->events)
-    EXPECT_FALSE(std::holds_alternative<HubChanged>(event));
+  for (const Event& event : machines_.at("car")->events) {
+    const auto* const changed = std::get_if<HubChanged>(&event);
+    EXPECT_TRUE(!changed || changed->online);
+  }
 }
 
 TEST_F(WrongClock, RenewalIn1970RaisesTheFloorOnceTheClockIsSet) {
