@@ -300,6 +300,19 @@ TEST_P(Copies, MeteredPeerSendsThemOnlyByItsOwnChoice) {
   }
 }
 
+TEST_P(Copies, ResumeWhenTheStandbysInterfaceReturns) {
+  node::Node& alice = *network_.node(alice_);
+  const auto both = alice.local_endpoints().uplinks();
+  run(call(), 3s);
+  for (const Nanoseconds absence : {100ms, 1000ms, 5000ms}) {
+    alice.set_uplinks(world_.now(), {both[0]});
+    run(call(), absence);
+    alice.set_uplinks(world_.now(), both);
+    run(call(), 4s);
+    EXPECT_TRUE(status(alice_, peer_).is_active) << absence / 1ms << " ms";
+  }
+}
+
 // The hub cannot tell this from a forged source address.
 TEST_P(Copies, NeedProofThatTheStandbyReceives) {
   wan(alice_, 1).down.set_filter([&](Instant, const Packet&) { return ++standby_packets_ < 0; });

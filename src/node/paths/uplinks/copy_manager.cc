@@ -329,7 +329,7 @@ void CopyManager::handle_timeout(Instant now) {
       out_.forwarding_changed(handle);
     }
     const bool is_wanted = state.is_streaming(now) && sees_inbound(session);
-    if (is_wanted || state.request) next_tick_ = now + kCopyTick;
+    if (state.is_streaming(now) || state.request) next_tick_ = now + kCopyTick;
     if (state.hub && is_silent(now, *state.hub)) state.silent_hub = state.hub;
     const Session* const hub = is_wanted ? choose_hub(now, session, state) : nullptr;
     state.hub = hub ? std::optional(hub->handle) : std::nullopt;
