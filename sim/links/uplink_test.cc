@@ -321,7 +321,7 @@ TEST_P(Uplinks, MeteredStandbyThatWasDownTakesOverAndIsLeftSoon) {
     cut(kLte);
     world_.run_for(7min + rng_.between(0s, 90s));
     cut(kFiber);
-    chat(10s, 1s);
+    world_.run_for(10s);
     heal(kLte);
     ASSERT_TRUE(network_.wait(32s, [&] { return selected() == kLte; }, 100ms)) << i;
     heal(kFiber);
