@@ -85,3 +85,14 @@ def test_hub_boots_in_1970(nodes, name, skew_library):
         node.environment = {}
     node.up()
     wait_until(lambda: online_hubs(node) == HUBS)
+
+
+def test_only_hub_reports_its_own_clock(ginnel, workdir, skew_library):
+    hub = start_hub(ginnel, workdir)
+    hub.stop()
+    hub.environment = {"LD_PRELOAD": skew_library, "GINNEL_SKEW": str(-int(time.time()))}
+    hub.call("up")
+    try:
+        assert "a hub cannot work" in wait_until(lambda: hub.health("E_CLOCK"))["text"]
+    finally:
+        hub.run("down")

@@ -94,8 +94,16 @@ std::optional<Error> lost_name_problem(const node::Node& node) {
 // Hubs receive the text whenever it changes, so it has no time of day.
 std::optional<Error> clock_problem(const node::Node& node) {
   const auto certificate = records::parse_certificate(node.self().chain);
-  if (!node.status().clock().lead || !certificate) return std::nullopt;
+  if (!certificate) return std::nullopt;
   const std::string now = rfc3339(io::wall());
+  // With other hubs, the comparison of their clocks says more.
+  if (node.is_hub() && node.sessions().hubs().empty() &&
+      node::is_clock_unset(*certificate, io::wall()))
+    return Error{Errc::kClock,
+                 "the clock is wrong: its date is " + now.substr(0, now.find('T')) +
+                     ", and a hub cannot work until it is set",
+                 "synchronize the clock (timedatectl set-ntp true)"};
+  if (!node.status().clock().lead) return std::nullopt;
   return Error{Errc::kClock,
                "the clock is wrong: its date is " + now.substr(0, now.find('T')) +
                    ", but this node's certificate was issued at " +
