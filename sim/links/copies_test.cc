@@ -166,6 +166,23 @@ TEST_P(Copies, BothEndsMayHaveAStandby) {
   EXPECT_EQ(run(call(), 10s), 0);
 }
 
+TEST_P(Copies, BothEndsAgreeOnAHubAgainAfterAnOutage) {
+  if (peer_ == hub_) return;
+  network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
+  node::Settings settings;
+  settings.copies = true;
+  network_.node(peer_)->change_settings(settings);
+  add_uplink(peer_);
+  run(call(), 5s);
+  for (const MachineId machine : {alice_, peer_}) {
+    set(machine, 1, kCut);
+    run(call(), 8s);
+    set(machine, 1, good_);
+    run(call(), 35s);
+    EXPECT_TRUE(status(alice_, peer_).text.ends_with("to the peer's standby uplink"));
+  }
+}
+
 // TearDown() checks that nothing arrives twice.
 TEST_P(Copies, SurviveSkewDuplicationAndRestarts) {
   for (int i = 0; i < 8; ++i) {

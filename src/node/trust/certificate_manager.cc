@@ -154,7 +154,7 @@ void CertificateManager::handle_trust_changed(Instant now) {
   // The date on which the certificate was signed bounds the borrowed time, and a node that always
   // renews before its clock is set would never advance it.
   const Wall signed_at = records::to_wall(certificate.sequence / (1s / 1us));
-  const bool is_undated = !clock_.lead && wall(now) >= certificate.not_before() &&
+  const bool is_undated = !check_dates(certificate, wall(now)) &&
                           signed_at + records::kClockGrace < certificate.not_before();
   if (is_undated || trust_.authority().name_of(certificate) != certificate.name)
     reissue(now, certificate);

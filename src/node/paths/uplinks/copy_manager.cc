@@ -330,7 +330,12 @@ void CopyManager::handle_timeout(Instant now) {
     }
     const bool is_wanted = state.is_streaming(now) && sees_inbound(session);
     if (state.is_streaming(now) || state.request) next_tick_ = now + kCopyTick;
-    if (state.hub && is_silent(now, *state.hub)) state.silent_hub = state.hub;
+    // The standby itself may have been down, so the peer's choice gets another chance.
+    if (now >= state.silent_hub_until) state.silent_hub.reset();
+    if (state.hub && !state.silent_hub && is_silent(now, *state.hub)) {
+      state.silent_hub = state.hub;
+      state.silent_hub_until = now + 30s;
+    }
     const Session* const hub = is_wanted ? choose_hub(now, session, state) : nullptr;
     state.hub = hub ? std::optional(hub->handle) : std::nullopt;
     if (!hub) continue;

@@ -87,6 +87,7 @@ class CopyManager : Component {
     Instant streaming_until;
     std::optional<wireguard::PeerHandle> hub;  // for this node's standby, while it is streaming
     std::optional<wireguard::PeerHandle> silent_hub;  // the last that did not respond there
+    Instant silent_hub_until;
     Instant next_request;
     std::optional<Request> request;  // from the peer
     Endpoint standby_of_peer;        // if this node is its hub
