@@ -1,5 +1,7 @@
 #include "crypto/ipsec_mb.h"
 
+#include "crypto/thread_memory.h"
+
 #if defined(__linux__) && defined(__x86_64__) && __has_include(<intel-ipsec-mb.h>)
 #include <dlfcn.h>
 #include <intel-ipsec-mb.h>
@@ -53,16 +55,27 @@ class ThreadManager {
     // Older processors gain nothing over libcrypto.
     if (manager_ && (architecture < IMB_ARCH_AVX2 || manager_->imb_errno != 0)) manager_.reset();
   }
-  // Destructors of other thread-local objects may still encrypt.
-  ~ThreadManager() { is_destroyed = true; }
 
-  static IMB_MGR* get() {
+  static IMB_MGR* get(bool may_create = true) {
     if (is_destroyed) return nullptr;
-    thread_local const ThreadManager instance;
-    return instance.manager_.get();
+    std::optional<ThreadManager>& own = instance();
+    if (!own && !may_create) return nullptr;
+    return (own ? *own : own.emplace()).manager_.get();
+  }
+  static void release() {
+    if (!is_destroyed) instance().reset();
   }
 
  private:
+  static std::optional<ThreadManager>& instance() {
+    // Destructors of other thread-local objects may still encrypt.
+    thread_local struct Holder {
+      ~Holder() { is_destroyed = true; }
+      std::optional<ThreadManager> manager;
+    } holder;
+    return holder.manager;
+  }
+
   static inline thread_local bool is_destroyed = false;
   std::unique_ptr<IMB_MGR, decltype(&free_mb_mgr)> manager_{nullptr, nullptr};
 };
@@ -75,7 +88,8 @@ bool ipsec_mb_aead(Direction direction, const SymmetricKey& key, ConstBytes nonc
                    Bytes out, Bytes tag) {
   // The library rejects the null pointer that an empty span may have.
   if (in.empty() || !is_ipsec_mb_enabled.load(std::memory_order_relaxed)) return false;
-  IMB_MGR* const manager = ThreadManager::get();
+  // The heartbeats of an idle node are not worth a manager's memory.
+  IMB_MGR* const manager = ThreadManager::get(/*may_create=*/in.size() >= 512);
   if (!manager) return false;
   const bool seals = direction == Direction::kSeal;
   IMB_JOB* const job = IMB_GET_NEXT_JOB(manager);
@@ -106,6 +120,8 @@ bool enable_ipsec_mb(bool is_enabled) {
 
 }  // namespace ginnel::crypto::detail
 
+void ginnel::crypto::release_thread_memory() { detail::ThreadManager::release(); }
+
 #else
 
 namespace ginnel::crypto::detail {
@@ -116,5 +132,7 @@ bool ipsec_mb_aead(Direction, const SymmetricKey&, ConstBytes, ConstBytes, Bytes
 bool enable_ipsec_mb(bool) { return false; }
 
 }  // namespace ginnel::crypto::detail
+
+void ginnel::crypto::release_thread_memory() {}
 
 #endif

@@ -11,7 +11,8 @@ namespace ginnel::crypto::detail {
 enum class Direction { kSeal, kOpen };
 
 // Encrypts or decrypts `in` into `out` (in place is allowed), and writes the 16-byte tag of the
-// ciphertext. `nonce` has 12 bytes. Returns false, and writes nothing, without the library.
+// ciphertext. `nonce` has 12 bytes. Returns false, and writes nothing, without the library,
+// or for a short message if the thread has had no long one since release_thread_memory().
 bool ipsec_mb_aead(Direction direction, const SymmetricKey& key, ConstBytes nonce, ConstBytes in,
                    Bytes out, Bytes tag);
 

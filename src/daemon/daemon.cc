@@ -6,6 +6,7 @@
 
 #include "base/problem_ids.h"
 #include "config/ports.h"
+#include "crypto/thread_memory.h"
 #include "daemon/api/control_socket.h"
 #include "daemon/api/node_web_ui.h"
 #include "daemon/heap_trim.h"
@@ -17,6 +18,7 @@
 #include "io/clock.h"
 #include "io/linux/cores.h"
 #include "io/linux/local_socket.h"
+#include "io/linux/pages.h"
 #include "io/linux/privileges.h"
 #include "local_api/status/health.h"
 #include "local_api/status/peers.h"
@@ -431,6 +433,8 @@ const DropLog& Daemon::sample_drops() {
 
 void Daemon::trim_memory() {
   if (runtime::Forwarder* const plane = engine_.forwarding()) plane->trim();
+  io::discard_pages(engine_.receive_buffer());
+  crypto::release_thread_memory();
   trim_heap();
   loop().set(memory_alarm_, io::now() + kHeapTrimInterval);
 }

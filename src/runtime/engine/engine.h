@@ -74,6 +74,8 @@ class Engine {
   std::size_t queues() const { return main_->queues(); }
   // Returns null before start_forwarding().
   Forwarder* forwarding() { return plane_.get(); }
+  // Holds nothing between two events of the loop, so its pages may then be discarded.
+  Bytes receive_buffer() { return batch_.memory(); }
   // Receives all node events except StoreRequest and dataplane events. The handler may call the
   // core.
   void on_event(EventHandler handler) { handler_ = std::move(handler); }

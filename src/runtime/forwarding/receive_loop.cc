@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/timers.h"
+#include "crypto/thread_memory.h"
 #include "io/clock.h"
 #include "io/linux/pages.h"
 #include "runtime/tcp_transport/connection_pool.h"
@@ -107,7 +108,10 @@ void ReceiveLoop::write_tun() {
 
 void ReceiveLoop::wait() {
   const Instant now = io::now();
-  if (trim_timer_.take_expired(now)) io::discard_pages(batch_.memory());
+  if (trim_timer_.take_expired(now)) {
+    io::discard_pages(batch_.memory());
+    crypto::release_thread_memory();
+  }
   pollfd ready[] = {{deps_.wakeup.fd(), POLLIN, 0},
                     {deps_.socket.fd(), POLLIN, 0},
                     {reads_punched() ? deps_.punched->fd() : -1, POLLIN, 0},

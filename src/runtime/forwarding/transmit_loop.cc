@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "crypto/thread_memory.h"
 #include "io/clock.h"
 #include "io/linux/pages.h"
 #include "proto/tunnel_arq/inner_packet.h"
@@ -99,6 +100,7 @@ void TransmitLoop::wait() {
   if (trim_timer_.take_expired(now)) {
     for (const Bytes memory : {batch_.memory(), transmitter_.scratch(), Bytes(buffer_)})
       io::discard_pages(memory);
+    crypto::release_thread_memory();
   }
   const auto due = trim_timer_.next_timeout();
   const timespec timeout = io::to_timespec(due.value_or(now) - now);
