@@ -85,7 +85,8 @@ def test_idle_daemon_is_small_before_and_after_a_transfer(ginnel):
         assert SANITIZED or private_bytes(peer) <= IDLE_BYTES_MAX
         transfer(hub, peer, 16 << 20)
         transfer(peer, hub, 16 << 20)
-        wait_for("the buffers are returned", lambda: SANITIZED or private_bytes(peer) <= IDLE_BYTES_MAX)
+        # On a busy host, link repair manages the transfer. It keeps its buffers for 60 s, and the heap is trimmed every 30 s.
+        wait_for("the buffers are returned", lambda: SANITIZED or private_bytes(peer) <= IDLE_BYTES_MAX, 130)
 
 
 def test_persistent_device_is_used_with_one_queue(ginnel):
