@@ -35,8 +35,9 @@ class UplinkLab:
                 chain fault {{ type filter hook forward priority -20; }}
                 chain tally {{
                     type filter hook forward priority -10;
-                    # The kernel answers a packet for a closed trial socket by the routing table.
+                    # The kernel answers a packet for a closed socket by the routing table.
                     iifname lan ip saddr != {site.routers[0].lan} icmp type destination-unreachable drop
+                    iifname lan ip saddr != {site.routers[0].lan} tcp flags rst drop
                     iifname lan ip saddr != {site.routers[0].lan} counter name spoofed drop
                     iifname lan ip6 saddr != {site.v6(1, '')}/64 counter name spoofed drop
                     udp dport 53 accept  # the system resolver follows the routing table
