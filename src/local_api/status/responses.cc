@@ -96,21 +96,18 @@ std::optional<Error> clock_problem(const node::Node& node) {
   const auto certificate = records::parse_certificate(node.self().chain);
   if (!certificate) return std::nullopt;
   const std::string now = rfc3339(io::wall());
+  const std::string wrong = "the clock is wrong: its date is " + now.substr(0, now.find('T'));
+  const std::string fix = "synchronize the clock (timedatectl set-ntp true)";
   // With other hubs, the comparison of their clocks says more.
   if (node.is_hub() && node.sessions().hubs().empty() &&
       node::is_clock_unset(*certificate, io::wall()))
-    return Error{Errc::kClock,
-                 "the clock is wrong: its date is " + now.substr(0, now.find('T')) +
-                     ", and a hub cannot work until it is set",
-                 "synchronize the clock (timedatectl set-ntp true)"};
+    return Error{Errc::kClock, wrong + ", and a hub cannot work until it is set", fix};
   if (!node.status().clock().lead) return std::nullopt;
   return Error{Errc::kClock,
-               "the clock is wrong: its date is " + now.substr(0, now.find('T')) +
-                   ", but this node's certificate was issued at " +
+               wrong + ", but this node's certificate was issued at " +
                    rfc3339(certificate->not_before()) +
                    "; until it is set, certificates are checked against the hubs' time",
-               "synchronize the clock (timedatectl set-ntp true); the time server can be inside "
-               "the tunnel"};
+               fix + "; the time server can be inside the tunnel"};
 }
 
 std::optional<Error> end_date_problem(const node::Node& node) {
