@@ -78,7 +78,7 @@ bool UplinkManager::is_metered_backup(std::size_t index) const {
 
 // A hold-down saves the pause of the next failure, but on a metered uplink it is paid for in bytes.
 // The traffic therefore returns as soon as an outage is over. Probes do not show the end of other
-// faults, such as an uplink that answers them and fails under load, so those are still held down.
+// faults, such as loss or a failure as soon as traffic arrives, so those are still held down.
 void UplinkManager::hold_down_selected(Instant now, const path::Uplink& next, bool is_outage) {
   Entry& entry = entries_[selected_];
   const bool was_useful = now - entry.monitor.silence(now) - selected_at_ >= kUsefulUptime;
