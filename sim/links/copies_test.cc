@@ -1,12 +1,10 @@
 // Real-time packets over two uplinks at once. Alice has two, each behind its own symmetric NAT.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
 #include "base/reader.h"
-#include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "node/paths/uplinks/copy_manager.h"
+#include "sim/links/uplink_seeds.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {
@@ -121,11 +119,7 @@ class Copies : public ::testing::TestWithParam<int>, Workload {
   int standby_packets_ = 0;
 };
 
-int copies_seeds() {
-  const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
-  return requested ? std::stoi(requested) : sweep_size(4, 12);
-}
-INSTANTIATE_TEST_SUITE_P(Seeds, Copies, ::testing::Range(0, copies_seeds()));
+INSTANTIATE_TEST_SUITE_P(Seeds, Copies, ::testing::Range(0, uplink_seeds(4, 12)));
 
 TEST_P(Copies, CutOfEitherUplinkLosesNothing) {
   for (const std::size_t uplink : {0, 1}) {

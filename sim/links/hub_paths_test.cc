@@ -1,10 +1,8 @@
 // Path selection toward a hub with two addresses. A second hub or a peer can relay to it.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
-#include "base/testing/sweep.h"
 #include "node/paths/path_manager.h"
+#include "sim/links/uplink_seeds.h"
 #include "sim/nodes/network.h"
 #include "sim/world/flow_policer.h"
 
@@ -103,11 +101,7 @@ class HubPaths : public ::testing::TestWithParam<int>, Workload {
   int pending_ = 0, nested_ = 0;
 };
 
-int hub_path_seeds() {
-  const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
-  return requested ? std::stoi(requested) : sweep_size(3, 4);
-}
-INSTANTIATE_TEST_SUITE_P(Seeds, HubPaths, ::testing::Range(0, hub_path_seeds()));
+INSTANTIATE_TEST_SUITE_P(Seeds, HubPaths, ::testing::Range(0, uplink_seeds(3, 4)));
 
 TEST_P(HubPaths, TrafficTakesTheShortestWay) {
   set({kFar, kFar, kNear});

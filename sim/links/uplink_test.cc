@@ -1,11 +1,9 @@
 // Failover between uplinks with complete nodes: alice has fiber and LTE, and talks to bob.
 #include <gtest/gtest.h>
 
-#include <cstdlib>
-
-#include "base/testing/sweep.h"
 #include "dataplane/testing/packets.h"
 #include "node/reporting/status_view.h"
+#include "sim/links/uplink_seeds.h"
 #include "sim/nodes/network.h"
 
 namespace ginnel::sim {
@@ -138,11 +136,7 @@ class Uplinks : public ::testing::TestWithParam<int>, Workload {
   int switches_ = 0;
 };
 
-int uplink_seeds() {
-  const char* const requested = std::getenv("GINNEL_UPLINK_SEEDS");
-  return requested ? std::stoi(requested) : sweep_size(1, 4);
-}
-INSTANTIATE_TEST_SUITE_P(Seeds, Uplinks, ::testing::Range(0, uplink_seeds()));
+INSTANTIATE_TEST_SUITE_P(Seeds, Uplinks, ::testing::Range(0, uplink_seeds(1, 4)));
 
 TEST_P(Uplinks, SilentFailurePausesBrieflyAndTrafficReturns) {
   const PathKind kind = network_.path(alice_, bob_);

@@ -127,7 +127,7 @@ class RandomClocks : public WrongClock, public ::testing::WithParamInterface<int
 
 TEST_P(RandomClocks, NodeWorksAndKeepsTheBorrowedTimeToItself) {
   Rng rng = Rng::from_seed(static_cast<std::uint64_t>(GetParam()));
-  for (const char* name : {"stranger", "temp"}) ASSERT_TRUE(add(name, invite()));
+  for (const char* name : {"other", "temp"}) ASSERT_TRUE(add(name, invite()));
   wait(3s);
   acl::Rules rules;
   for (const char* name : {"car", "gw", "temp"}) {
@@ -162,7 +162,7 @@ TEST_P(RandomClocks, NodeWorksAndKeepsTheBorrowedTimeToItself) {
     EXPECT_LT(error(), 2s);
     EXPECT_EQ(at("car").resolve("gw").value(), id_of("gw"));
     EXPECT_TRUE(reaches("gw", "car"));
-    EXPECT_FALSE(reaches("stranger", "car"));
+    EXPECT_FALSE(reaches("other", "car"));
     EXPECT_EQ(at("car").directory().find(id_of("temp")) != nullptr, wall() < temp_ends);
     EXPECT_GT(certificate().not_after(), wall() + 59 * kDay) << "it renews";
 
