@@ -177,6 +177,32 @@ TEST_P(Copies, BothEndsAgreeOnAHubAgainAfterAnOutage) {
   }
 }
 
+TEST_P(Copies, AHubThatAStandbyCannotReachDoesNotInterruptThem) {
+  if (peer_ == hub_) return;
+  const MachineId second = network_.add_hub("second", sites_, sites_.add_site(NatKind::kOpen));
+  node::Settings settings;
+  settings.copies = true;
+  network_.node(peer_)->change_settings(settings);
+  add_uplink(peer_);
+  run(call(), 5s);
+  // Only the end with the higher Id follows the other's choice, which may be either hub.
+  const auto [leader, follower] = std::minmax({alice_, peer_}, [&](auto a, auto b) {
+    return network_.host(a).id() < network_.host(b).id();
+  });
+  for (const MachineId hub : {hub_, second}) {
+    const Address blocked =
+        world_.net().attachment(world_.machine(hub).attachments()[0]).addresses[0];
+    wan(follower, 1).up.set_filter([blocked](Instant, const Packet& packet) {
+      return packet.target.address != blocked;
+    });
+    run(call(), 10s);
+    for (int i = 0; i < 40; ++i) {
+      run(call(), 1s);
+      ASSERT_NE(status(follower, leader).text.find("copied over"), std::string::npos) << i;
+    }
+  }
+}
+
 // TearDown() checks that nothing arrives twice.
 TEST_P(Copies, SurviveSkewDuplicationAndRestarts) {
   for (int i = 0; i < 8; ++i) {

@@ -85,21 +85,33 @@ void CopyManager::observe(Instant now, const Session& session, ConstBytes packet
 
 // --- The route
 
+bool CopyManager::can_relay_copies(Instant now, const path::Relay& relay) const {
+  const Session* const hub = find(relay_hub(relay.path));
+  return relay.carries_traffic() && supports_copies(*hub) && hub->is_direct() &&
+         !uplinks_.standbys(now, *hub).empty();
+}
+
 // If both ends have a standby, a copy uses both only if they are at the same hub. The lower Id
-// therefore chooses. A hub that does not respond over the standby gives way to the next one.
+// therefore leads. Returns null at the leader, or if this node cannot use its choice.
+const Session* CopyManager::leaders_hub(Instant now, const Session& session,
+                                        const State& state) const {
+  if (session.is_to_hub() || !state.request || self_.id < *session.id) return nullptr;
+  for (const path::Relay& relay : paths_.relays_to(*session.id)) {
+    const Session* const hub = find(relay_hub(relay.path));
+    if (can_relay_copies(now, relay) && hub->id == state.request->frame.hub) return hub;
+  }
+  return nullptr;
+}
+
+// A hub that does not respond over the standby gives way to the next one.
 const Session* CopyManager::choose_hub(Instant now, const Session& session,
                                        const State& state) const {
   if (session.is_to_hub()) return session.is_to_online_hub() ? &session : nullptr;
-  const bool follows = state.request && *session.id < self_.id;
+  const Session* const common = leaders_hub(now, session, state);
+  if (common && standby_at(now, common->handle)) return common;
   std::vector<const Session*> hubs;
-  for (const path::Relay& relay : paths_.relays_to(*session.id)) {
-    const Session* const hub = find(relay_hub(relay.path));
-    if (!relay.carries_traffic() || !supports_copies(*hub) || !hub->is_direct()) continue;
-    if (uplinks_.standbys(now, *hub).empty()) continue;
-    if (follows && hub->id == state.request->frame.hub && hub->handle != state.silent_hub)
-      return hub;
-    hubs.push_back(hub);
-  }
+  for (const path::Relay& relay : paths_.relays_to(*session.id))
+    if (can_relay_copies(now, relay)) hubs.push_back(find(relay_hub(relay.path)));
   if (hubs.empty()) return nullptr;
   auto next = std::ranges::find(hubs, state.hub ? find(*state.hub) : nullptr);
   if (next != hubs.end() && is_silent(now, *state.hub)) ++next;
@@ -112,11 +124,19 @@ bool CopyManager::is_silent(Instant now, wireguard::PeerHandle hub) const {
          now - std::max(entry->second.started_at, entry->second.confirmed_at) >= 2 * kStandbyLease;
 }
 
+bool CopyManager::Registration::is_confirmed(Instant now) const {
+  return confirmed && now - confirmed_at < kStandbyLease;
+}
+
+const UplinkManager::Standby* CopyManager::standby_at(Instant now,
+                                                      wireguard::PeerHandle hub) const {
+  const auto at = registrations_.find(hub);
+  return at != registrations_.end() && at->second.is_confirmed(now) ? &*at->second.confirmed
+                                                                    : nullptr;
+}
+
 const UplinkManager::Standby* CopyManager::own_standby(Instant now, const State& state) const {
-  const auto entry = state.hub ? registrations_.find(*state.hub) : registrations_.end();
-  if (entry == registrations_.end()) return nullptr;
-  const Registration& at = entry->second;
-  return at.confirmed && now - at.confirmed_at < kStandbyLease ? &*at.confirmed : nullptr;
+  return state.hub ? standby_at(now, *state.hub) : nullptr;
 }
 
 std::optional<CopyManager::CopyRoute> CopyManager::route_of(Instant now, const Session& session,
@@ -290,7 +310,7 @@ void CopyManager::handle_standby_ack(Instant now, const Session& hub, ConstBytes
   Registration& at = entry->second;
   const bool is_first_token = std::exchange(at.frame.token, ack->token) == 0;
   if (ack->is_registered) {
-    if (!at.confirmed || now - at.confirmed_at >= kStandbyLease) next_tick_ = now;
+    if (!at.is_confirmed(now)) next_tick_ = now;
     at.confirmed = at.trying;
     at.tried_since = at.confirmed_at = now;
     at.next_send = now + kCopyRenewal - kCopyTick;
@@ -330,16 +350,12 @@ void CopyManager::handle_timeout(Instant now) {
     }
     const bool is_wanted = state.is_streaming(now) && sees_inbound(session);
     if (state.is_streaming(now) || state.request) next_tick_ = now + kCopyTick;
-    // The standby itself may have been down, so the peer's choice gets another chance.
-    if (now >= state.silent_hub_until) state.silent_hub.reset();
-    if (state.hub && !state.silent_hub && is_silent(now, *state.hub)) {
-      state.silent_hub = state.hub;
-      state.silent_hub_until = now + 30s;
-    }
     const Session* const hub = is_wanted ? choose_hub(now, session, state) : nullptr;
     state.hub = hub ? std::optional(hub->handle) : std::nullopt;
     if (!hub) continue;
     hubs.insert(hub->handle);
+    // The standby may be unable to reach the leader's hub, so it registers there before it moves.
+    if (const Session* const common = leaders_hub(now, session, state)) hubs.insert(common->handle);
     if (!own_standby(now, state) || now < state.next_request) continue;
     state.next_request = now + kCopyRenewal;
     const auto rate = std::min<std::uint64_t>(config_.copy_rate, UINT32_MAX);

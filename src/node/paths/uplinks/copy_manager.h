@@ -14,6 +14,7 @@
 #include "node/paths/relay/relay_server.h"
 #include "node/paths/uplinks/copy_filter.h"
 #include "node/paths/uplinks/uplink_manager.h"
+#include "proto/path/relay_path.h"
 #include "proto/wire/copy.h"
 #include "proto/wireguard/replay_window.h"
 
@@ -70,6 +71,7 @@ class CopyManager : Component {
   // This node's standby at one hub.
   struct Registration {
     explicit Registration(Instant now) : started_at(now) {}
+    bool is_confirmed(Instant now) const;
 
     std::optional<UplinkManager::Standby> trying, confirmed;
     wire::Standby frame;
@@ -86,8 +88,6 @@ class CopyManager : Component {
     LeakyBucket stream;  // packets in either direction
     Instant streaming_until;
     std::optional<wireguard::PeerHandle> hub;  // for this node's standby, while it is streaming
-    std::optional<wireguard::PeerHandle> silent_hub;  // the last that did not respond there
-    Instant silent_hub_until;
     Instant next_request;
     std::optional<Request> request;  // from the peer
     Endpoint standby_of_peer;        // if this node is its hub
@@ -112,8 +112,11 @@ class CopyManager : Component {
   // Returns why this node's standby cannot serve the session, or null.
   const char* obstacle(const Session& session) const;
   void record_packet(Instant now, State& state);
+  bool can_relay_copies(Instant now, const path::Relay& relay) const;
+  const Session* leaders_hub(Instant now, const Session& session, const State& state) const;
   const Session* choose_hub(Instant now, const Session& session, const State& state) const;
   bool is_silent(Instant now, wireguard::PeerHandle hub) const;
+  const UplinkManager::Standby* standby_at(Instant now, wireguard::PeerHandle hub) const;
   const UplinkManager::Standby* own_standby(Instant now, const State& state) const;
   std::optional<CopyRoute> route_of(Instant now, const Session& session, const State& state) const;
   bool charge(Instant now, State& state, const CopyRoute& route, std::size_t bytes, bool is_sparse);
