@@ -131,9 +131,10 @@ class Stream(Transport):
     def __enter__(self):
         far, near = self.mesh.far, self.mesh.near
         quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
-        self.processes.append(far.start("serve", str(PORT), **quiet))
-        self.processes.append(near.start("forward", str(self.address[1]), f"{far.name}:{PORT}",
-                                         **quiet))
+        # The sink has its own port on all addresses, so that one cannot be published.
+        port = str(self.address[1])
+        self.processes.append(far.start("serve", port, "--to", f"127.0.0.1:{PORT}", **quiet))
+        self.processes.append(near.start("forward", port, f"{far.name}:{port}", **quiet))
         wait_for("the stream connects", self._echoes)
         return self
 
