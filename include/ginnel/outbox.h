@@ -64,7 +64,7 @@ struct OutboxOptions {
   std::function<void(const Expired&)> on_expired = {};
   /// The deliveries after which a message becomes a dead letter; at least 1. The delay between them
   /// doubles from 0.1 s to 30 s, so the default takes about six minutes. A hang counts only after
-  /// an hour for a named peer, and a crash counts for every message whose handler was running.
+  /// a max_running_time, and a crash counts for every message whose handler was running.
   std::uint32_t max_deliveries = 20;
 };
 
