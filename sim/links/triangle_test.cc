@@ -500,6 +500,24 @@ TEST_P(TriangleBadRoute, LossOfAllFlowsCausesFewTrialsAndNoMove) {
   EXPECT_EQ(kept_, 0);
 }
 
+// The failed rounds of hole punching have used up the probes that an address may get.
+TEST_P(TriangleBadRoute, BothEndsUseAFreshPortThatEscapesABlock) {
+  udp_per_step_ = 1;
+  start(kBlocked);
+  count_sockets();
+  for (Link* const direction : {&link(alice_, bob_), &link(bob_, alice_)}) {
+    direction->set_filter([this](Instant, const Packet& packet) {
+      if (opened_ == 0) old_flows_.emplace(packet.source, packet.target);
+      return !old_flows_.contains({packet.source, packet.target}) &&
+             !old_flows_.contains({packet.target, packet.source});
+    });
+  }
+  connect(alice_, bob_, kGoodRoute);
+  for (int i = 0; kept_ == 0 && i < 1000; ++i) step();
+  ASSERT_EQ(kept_, 1);
+  EXPECT_LE(time_to(""), 1);
+}
+
 // https://github.com/xtaci/kcptun/issues/404
 TEST_P(TriangleTrials, IntermittentTrafficDoesNotResetBackoffOfFreshPorts) {
   start(kBlocked);
