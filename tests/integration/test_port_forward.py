@@ -249,6 +249,12 @@ def test_a_connection_waits_for_descriptors(alice, bob, echo):
 
 # The reset takes 20 s to arrive, so this starts first and the other tests run in the meantime.
 @pytest.fixture(scope="module", autouse=True)
+def stall_early(request):
+    if any("stalled_connection" in item.fixturenames for item in request.session.items):
+        request.getfixturevalue("stalled_connection")
+
+
+@pytest.fixture(scope="module")
 def stalled_connection(api, alice, bob):
     """The server side of a connection whose client node filled all buffers and then restarted."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
