@@ -22,6 +22,7 @@
 #include "proto/wire/link_map.h"
 #include "proto/wire/lock.h"
 #include "proto/wire/loss_report.h"
+#include "proto/wire/network_info.h"
 #include "proto/wire/ping.h"
 #include "proto/wire/port_search.h"
 #include "proto/wire/signing.h"
