@@ -265,7 +265,9 @@ TEST_P(FixedAddressSweep, NoThiefTakesOneAndNoAddressChanges) {
   for (std::uint64_t step = 0; step < 16; ++step) {
     // No time passes within this part, so neither admin knows what the other one does.
     std::vector<std::string> tokens;
-    if (step == raise_at) ASSERT_TRUE(admin().raise_level(now()));
+    if (step == raise_at) {
+      ASSERT_TRUE(admin().raise_level(now()));
+    }
     for (const char* name : {"admin", "deputy"}) {
       Administration& by = at(name).admin();
       if (const auto choice = random.below(6); choice < 4) {

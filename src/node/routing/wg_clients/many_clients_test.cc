@@ -119,7 +119,9 @@ TEST_F(ManyClients, AllWorkThroughARestartAndRevocations) {
     if (phones_.size() % 50 == 0) pass(1s);
   }
   const auto key = crypto::derive_public_key(crypto::SessionSecret::generate(rng_));
-  if (count == 1000) EXPECT_EQ(export_client("extra", key).error().code, Errc::kUsage);
+  if (count == 1000) {
+    EXPECT_EQ(export_client("extra", key).error().code, Errc::kUsage);
+  }
 
   for (Phone& phone : phones_) turn_on(phone);
   pass(30s);
@@ -144,7 +146,9 @@ TEST_F(ManyClients, AllWorkThroughARestartAndRevocations) {
 
   for (int i = 0; i < 10; ++i) {
     const std::string& name = phones_[rng_.index(count)].name;
-    if (expected.erase(name) > 0) ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), name));
+    if (expected.erase(name) > 0) {
+      ASSERT_TRUE(hub_->node->admin().revoke(wire_.now(), name));
+    }
   }
   pass(3s);
   EXPECT_EQ(exchange_packets(), expected);
