@@ -10,7 +10,7 @@ from support.upgrade.network import RECOVERY_SECONDS
 from support.upgrade.workloads import Activity, Repeater, Workload
 
 SETTING_PORT, COMMAND_PORT, FORWARDED_PORT = 8080, 8081, 8082
-KEEPALIVE_SECONDS = 5
+KEEPALIVE_SECONDS = CONNECT_SECONDS = 5
 
 
 class Echo(socketserver.BaseRequestHandler):
@@ -40,8 +40,10 @@ class Client:
                 self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
                 for option in (socket.TCP_KEEPIDLE, socket.TCP_KEEPINTVL):
                     self.connection.setsockopt(socket.IPPROTO_TCP, option, KEEPALIVE_SECONDS)
-                self.connection.settimeout(RECOVERY_SECONDS)
+                # While the client's daemon is down, a new connection takes the default route and its address, and never completes.
+                self.connection.settimeout(CONNECT_SECONDS)
                 self.connection.connect(self.address)
+                self.connection.settimeout(RECOVERY_SECONDS)
             self._echo(os.urandom(2000))
             if self.keeps_connection:
                 return
