@@ -201,9 +201,10 @@ def check_throttled(ginnel, kinds, *flags):
         rates = iperf(a, b, b.addresses[0], 10, *flags)
         print(f"  plain TCP {plain:.1f} Mbit/s; in the tunnel, each second: {' '.join(f'{r:.1f}' for r in rates)}"
               f"; {rates[-1] / plain:.2f} of it by {a.path_kind(b)}")
-        time_until(lambda: a.peer_status(b)["path"]["reason"] == "R_UDP_SLOW"
-                   or not iperf(a, b, b.addresses[0], 10, *flags),
-                   "TCP is selected")
+
+        def uses_tcp():
+            return a.peer_status(b)["path"]["reason"] == "R_UDP_SLOW"
+        time_until(lambda: uses_tcp() or (iperf(a, b, b.addresses[0], 10, *flags) and uses_tcp()), "TCP is selected")
 
 
 def test_throttled_upload(ginnel):
