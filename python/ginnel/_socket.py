@@ -82,8 +82,9 @@ class AcceptedSocket(socket.socket):
     recv_into = _checks_end("recv_into", int)
     recvfrom = _checks_end("recvfrom", lambda result: len(result[0]))
     recvfrom_into = _checks_end("recvfrom_into", lambda result: result[0])
-    recvmsg = _checks_end("recvmsg", lambda result: len(result[0]))
-    recvmsg_into = _checks_end("recvmsg_into", lambda result: result[0])
+    if hasattr(socket.socket, "recvmsg"):  # not on Windows
+        recvmsg = _checks_end("recvmsg", lambda result: len(result[0]))
+        recvmsg_into = _checks_end("recvmsg_into", lambda result: result[0])
 
     def _is_truncated(self) -> bool:
         # A Unix socket cannot be reset, but the node forgets a connection that was truncated.
