@@ -7,7 +7,7 @@ import time
 class Program:
     def __init__(self, command, environment):
         self.lines, self.errors = [], []
-        self.process = subprocess.Popen(command, env=environment, text=True, stdin=subprocess.PIPE,
+        self.process = subprocess.Popen(command, env=environment, errors="replace", stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.readers = [threading.Thread(target=self._read, args=pair) for pair in
                         ((self.process.stdout, self.lines), (self.process.stderr, self.errors))]
