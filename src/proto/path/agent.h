@@ -432,8 +432,7 @@ class PathAgent {
   } observations_;
   double peak_since_port_trial_ = 0;
   std::optional<Endpoint> successor_;  // of the direct path
-  bool is_successor_probed_ = false;
-  std::uint64_t compared_bytes_ = 0;  // traffic at the last compare_paths()
+  std::uint64_t compared_bytes_ = 0;   // traffic at the last compare_paths()
   std::optional<Instant> detour_changed_at_, followed_at_;
   std::uint32_t measure_sequence_ = 0;  // of the last MEASURE sent or followed
 };

@@ -229,9 +229,6 @@ void PathAgent::on_peer_ready(Instant now) {
 // Prevents hubs and peers from using us to flood a victim. Addresses that have sent an
 // authenticated packet skip the per-peer limits, but not the node-wide budget.
 bool PathAgent::consume_probe_budget(Instant now, const CandidatePair& pair) {
-  // A fresh port is tried after rounds have failed, which may have used up the address's budget.
-  // Its first probe follows a trial's frames from that address, so it counts as a response.
-  if (successor_ == pair.remote() && !std::exchange(is_successor_probed_, true)) return true;
   const bool known = pair.is_validated() || pair.state() == PairState::kDead || pair.has_received();
   if (!known) {
     const bool within_limits = round_.packets < kPunchPacketsMax &&
@@ -242,7 +239,7 @@ bool PathAgent::consume_probe_budget(Instant now, const CandidatePair& pair) {
       return false;
     }
   }
-  if (!budget_.allow(now, pair.remote().address)) {
+  if (!budget_.allow(now, pair.remote().address, successor_ == pair.remote())) {
     round_.budget_exhausted = true;
     return false;
   }

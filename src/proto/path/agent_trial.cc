@@ -273,7 +273,6 @@ bool PathAgent::is_peer_harder_to_reach() const {
 void PathAgent::handle_port_change(Instant now, const Endpoint& remote) {
   CandidatePair* const pair = find_pair(remote);
   if (!pair || std::exchange(successor_, remote) == remote) return;
-  is_successor_probed_ = false;
   pair->start_round(now);
   pair->on_received(now, true);
 }

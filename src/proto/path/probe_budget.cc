@@ -10,7 +10,7 @@ constexpr Nanoseconds kSweepInterval = 100ms;
 
 }  // namespace
 
-bool ProbeBudget::allow(Instant now, const Address& to) {
+bool ProbeBudget::allow(Instant now, const Address& to, bool is_fresh_port) {
   Entry* const state = find_or_insert(now, to);
   if (!state) return false;
   if (now - state->window_start >= kWindow) {
@@ -18,7 +18,8 @@ bool ProbeBudget::allow(Instant now, const Address& to) {
     state->sent = 0;
   }
   const bool validated = now < state->validated_until;
-  if (!validated && state->sent >= kPerUnvalidatedAddress) return false;
+  const std::size_t limit = kPerUnvalidatedAddress + (is_fresh_port ? kFreshPortReserve : 0);
+  if (!validated && state->sent >= limit) return false;
   if (!allow_rate(now)) return false;
   ++state->sent;
   return true;

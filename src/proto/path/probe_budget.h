@@ -2,7 +2,7 @@
 //
 // Hubs and peers tell a node where to probe, and may name a victim's address. However many of them
 // do so, an address that has not responded gets at most kPerUnvalidatedAddress probes in each
-// window. All probes also share one rate. Not thread-safe.
+// window, plus kFreshPortReserve. All probes also share one rate. Not thread-safe.
 #pragma once
 #include <array>
 #include <map>
@@ -17,6 +17,9 @@ class ProbeBudget {
  public:
   // Packets per kWindow to an address that has not responded, across all peers.
   static constexpr std::size_t kPerUnvalidatedAddress = 20;
+  // A fresh port is tried after hole punching has failed, which may have used up those packets. So
+  // the probes of a fresh port may exceed the limit by this many.
+  static constexpr std::size_t kFreshPortReserve = 4;
   static constexpr Nanoseconds kWindow = 60s;
   // How long an authenticated response lifts that cap.
   static constexpr Nanoseconds kValidationLifetime = 600s;
@@ -33,7 +36,7 @@ class ProbeBudget {
   void set_options(const Options& options) { options_ = options; }
 
   // Returns true and counts a probe if it is within the limits.
-  bool allow(Instant now, const Address& to);
+  bool allow(Instant now, const Address& to, bool is_fresh_port = false);
   void mark_validated(Instant now, const Address& address);
   std::size_t addresses() const { return table_.size(); }
 

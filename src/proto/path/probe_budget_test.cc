@@ -18,6 +18,17 @@ TEST(ProbeBudget, CapsUnvalidatedAddress) {
   EXPECT_TRUE(budget.allow(Instant{} + 61s, kVictim));
 }
 
+TEST(ProbeBudget, ReservesProbesForFreshPorts) {
+  ProbeBudget budget({});
+  const auto count_allowed = [&](bool is_fresh_port) {
+    std::size_t sent = 0;
+    for (int i = 0; i < 100; ++i) sent += budget.allow({}, kVictim, is_fresh_port) ? 1 : 0;
+    return sent;
+  };
+  EXPECT_EQ(count_allowed(false), ProbeBudget::kPerUnvalidatedAddress);
+  EXPECT_EQ(count_allowed(true), ProbeBudget::kFreshPortReserve);
+}
+
 TEST(ProbeBudget, ValidationLiftsCapTemporarily) {
   ProbeBudget budget({});
   budget.mark_validated({}, kVictim);
