@@ -82,7 +82,7 @@ TEST_P(TrialPair, PathWithRoomIsKept) { EXPECT_FALSE(run({4}, {10}).is_better); 
 TEST_P(TrialPair, TcpWinsOnlyByWideMarginOverFullPath) {
   EXPECT_TRUE(run({1}, {3}, TrialPlan::Goal::kTcp).is_better);
   EXPECT_FALSE(run({1}, {1.5}, TrialPlan::Goal::kTcp).is_better);
-  EXPECT_FALSE(run({1.5}, {10}, TrialPlan::Goal::kTcp).is_better);
+  EXPECT_FALSE(run({2}, {10}, TrialPlan::Goal::kTcp).is_better);
 }
 
 TEST_P(TrialPair, DeadPathGetsNoFiller) {
