@@ -158,9 +158,12 @@ void Trial::finish_train(Instant now, double rate) {
     const bool has_room = rate >= kHeadroomRatio * plan_.rate;
     // The room may only be the burst allowance of a policer, which further trains use up.
     if (has_room && result_.trains <= kControlTrainsMax) return start_train(now);
-    // UDP that has room is not throttled, and link repair does not run over TCP.
-    if (has_room && plan_.goal == Goal::kTcp) return enter(now, State::kDone);
-    if (has_room) rate_to_beat_ = std::max(rate_to_beat_, kGainOverHeadroom * rate);
+    // A throttled path has room too while the traffic dips. Link repair does not run over TCP, so
+    // that needs its full gain over what the filler has obtained, and is not tried if it cannot.
+    const bool is_tcp = plan_.goal == Goal::kTcp;
+    const double gain = is_tcp ? kSameRouteGainMin : kGainOverHeadroom;
+    if (has_room) rate_to_beat_ = std::max(rate_to_beat_, gain * rate);
+    if (is_tcp && rate_to_beat_ > kLongTrainGain * plan_.rate) return enter(now, State::kDone);
     train_ = Train::kLong;
     return start_train(now);
   }

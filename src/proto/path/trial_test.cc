@@ -85,6 +85,11 @@ TEST_P(TrialPair, TcpWinsOnlyByWideMarginOverFullPath) {
   EXPECT_FALSE(run({2}, {10}, TrialPlan::Goal::kTcp).is_better);
 }
 
+TEST_P(TrialPair, TcpCanWinWhileThrottledTrafficDips) {
+  EXPECT_TRUE(run({1.5}, {10}, TrialPlan::Goal::kTcp).is_better);
+  EXPECT_FALSE(run({1.5}, {2.3}, TrialPlan::Goal::kTcp).is_better);
+}
+
 TEST_P(TrialPair, DeadPathGetsNoFiller) {
   EXPECT_FALSE(run({1}, {0}).is_answered);
   EXPECT_EQ(filler_, 0);
