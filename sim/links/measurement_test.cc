@@ -394,8 +394,11 @@ TEST_P(Measuring, IdleMemberCannotBlockTrials) {
 
 class MeasuringTcp : public Measuring {
  protected:
-  void start_policed(NatKind nat) {
-    start({.access = {.delay = 15ms, .rate_bits = 4'000'000}, .nat = nat, .carries_tcp = true});
+  void start_policed(NatKind nat, int hubs = 1) {
+    start({.access = {.delay = 15ms, .rate_bits = 4'000'000},
+           .hubs = hubs,
+           .nat = nat,
+           .carries_tcp = true});
     policer_rate_ = 80'000;
   }
   bool is_on_tcp() { return path().reason == "R_UDP_SLOW"; }
@@ -411,6 +414,14 @@ TEST_P(MeasuringTcp, PolicedUploadMoves) {
   policer_burst_ = 1s;
   expect_move(transfer(home_, peers_[0]));
   EXPECT_GT(peer_dials_, 0);
+}
+
+// All the relays share the policer, so their trials lose, and are due again within seconds.
+TEST_P(MeasuringTcp, TrialsOfRelaysDoNotStarveTcp) {
+  start_policed(NatKind::kOpen, 3);
+  policer_burst_ = 1s;
+  transfer(home_, peers_[0]);
+  EXPECT_LE(record("seconds", seconds_until([&] { return dials_ > 0; })), 25);
 }
 
 TEST_P(MeasuringTcp, PolicedDownloadMoves) {

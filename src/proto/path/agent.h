@@ -247,6 +247,7 @@ class PathAgent {
   struct TrialBackoff {
     Instant routine_at, early_at;
     Nanoseconds routine_interval{}, early_interval{};
+    std::optional<Instant> lost_at;  // of the last trial, unless it won
     bool is_due(Instant now, bool is_promising) const;
     void extend(Instant now, const TrialPlan& plan, const TrialResult& result);
   };
@@ -353,6 +354,7 @@ class PathAgent {
   TrialReason trial_reason(Instant now) const;
   bool may_change_port() const;
   bool is_fresh_port_due(Instant now) const;
+  bool is_tcp_due(Instant now) const;
   void try_cheaper_port(Instant now);
   bool is_worth_moving(Instant now, const ProbedPath& other, double gain) const;
   void request_trial(const SelectedPath& route, TrialPlan plan);

@@ -40,6 +40,8 @@ bool PathAgent::TrialBackoff::is_due(Instant now, bool is_promising) const {
 
 void PathAgent::TrialBackoff::extend(Instant now, const TrialPlan& plan,
                                      const TrialResult& result) {
+  if (plan.goal == TrialPlan::Goal::kCompare && result.trains > 0)
+    lost_at = result.is_better ? std::nullopt : std::optional(now);
   if (result.is_better) {
     early_interval = 0s;
   } else if (now < routine_at) {
@@ -72,6 +74,18 @@ bool PathAgent::may_change_port() const {
 bool PathAgent::is_fresh_port_due(Instant now) const {
   if (!may_change_port()) return false;
   return port_backoff_.is_due(now, meter_.delivered() < kThrottledRatio * peak_since_port_trial_);
+}
+
+bool PathAgent::is_tcp_due(Instant now) const {
+  if (trial_reason(now) != TrialReason::kThrottled || meter_.delivered() < kTcpTrialRateMin)
+    return false;
+  // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
+  // control builds on it.
+  if (!share_.has_node_collapsed(meter_.latest_delivered()) &&
+      observations_.queued_at > now - kTcpTrialCalmTime)
+    return false;
+  return tcp_backoff_.is_due(now, false) &&
+         affords_trial(config_.measurement_budget, TrialPlan::Goal::kTcp);
 }
 
 // A full link delays packets before it drops them, and a policer does not (Flach et al., "An
@@ -161,7 +175,13 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
   const bool may_compare = affords_trial(config_.measurement_budget, TrialPlan::Goal::kCompare);
   const TrialReason reason = trial_reason(now);
   if (reason == TrialReason::kNone) return;
-  const bool tries_port = may_compare && is_fresh_port_due(now);
+  // TCP is the last alternative, and repeated trials of the others could take every opportunity. So
+  // those that have just lost wait while it is due.
+  const bool tries_tcp = is_tcp_due(now);
+  const auto must_wait = [&](const TrialBackoff& backoff) {
+    return tries_tcp && backoff.lost_at > now - kPolicerMemory;
+  };
+  const bool tries_port = may_compare && is_fresh_port_due(now) && !must_wait(port_backoff_);
   const TrialPlan fresh_port{.goal = TrialPlan::Goal::kCompare, .is_fresh_port = true};
   // A policer suggests a throttled flow. Otherwise the route is the more likely cause.
   if (active_->path == kSocket && tries_port && observations_.policed_at)
@@ -173,19 +193,12 @@ void PathAgent::try_alternatives(Instant now, const Options& all) {
     const RelayPath* const relay = find_relay(route.path);
     if (relay && relay->relay.rate < Trial::kGainMin * rate) continue;
     if (relay && !is_worth_moving(now, *relay, option.capacity / rate)) continue;
-    if (surveys_[route.path].backoff.is_due(now, option.capacity > kPromisingRatio * rate))
+    const TrialBackoff& backoff = surveys_[route.path].backoff;
+    if (backoff.is_due(now, option.capacity > kPromisingRatio * rate) && !must_wait(backoff))
       return request_trial(route, {.goal = TrialPlan::Goal::kCompare});
   }
   if (tries_port) return request_trial(*selected_, fresh_port);
-  if (reason != TrialReason::kThrottled || rate < kTcpTrialRateMin) return;
-  // The trial of TCP is long, and a lossy link can look policed between the queues that congestion
-  // control builds on it.
-  if (!share_.has_node_collapsed(meter_.latest_delivered()) &&
-      observations_.queued_at > now - kTcpTrialCalmTime)
-    return;
-  constexpr auto kGoal = TrialPlan::Goal::kTcp;
-  if (tcp_backoff_.is_due(now, false) && affords_trial(config_.measurement_budget, kGoal))
-    request_trial(*active_, {.goal = kGoal});
+  if (tries_tcp) request_trial(*active_, {.goal = TrialPlan::Goal::kTcp});
 }
 
 std::optional<TrialRequest> PathAgent::poll_trial() {
