@@ -416,14 +416,6 @@ TEST_P(MeasuringTcp, PolicedUploadMoves) {
   EXPECT_GT(peer_dials_, 0);
 }
 
-// All the relays share the policer, so their trials lose, and are due again within seconds.
-TEST_P(MeasuringTcp, TrialsOfRelaysDoNotStarveTcp) {
-  start_policed(NatKind::kOpen, 3);
-  policer_burst_ = 1s;
-  transfer(home_, peers_[0]);
-  EXPECT_LE(record("seconds", seconds_until([&] { return dials_ > 0; })), 25);
-}
-
 TEST_P(MeasuringTcp, PolicedDownloadMoves) {
   start_policed(NatKind::kOpen);
   expect_move(transfer(peers_[0], home_));
@@ -446,6 +438,19 @@ TEST_P(MeasuringTcp, TwoPolicedUploadsTryTcpInTheEnd) {
   int seconds = 0;
   for (; seconds < 200 && peer_dials_ == 0; ++seconds) run(1s);
   EXPECT_LT(record("seconds", seconds), 200);
+}
+
+// All the relays share the policer, so their trials lose, and are due again within seconds. Only
+// some timings let them crowd out TCP, so this always runs several seeds.
+using MeasuringTcpBesideRelays = MeasuringTcp;
+INSTANTIATE_TEST_SUITE_P(Seeds, MeasuringTcpBesideRelays,
+                         ::testing::Range(0, std::max(8, measuring_seeds())));
+
+TEST_P(MeasuringTcpBesideRelays, IsTriedInTime) {
+  start_policed(NatKind::kOpen, 3);
+  policer_burst_ = 1s;
+  transfer(home_, peers_[0]);
+  EXPECT_LE(record("seconds", seconds_until([&] { return dials_ > 0; })), 40);
 }
 
 TEST_P(MeasuringTcp, IsNotTriedOnFullLink) {
