@@ -82,7 +82,12 @@ TEST_P(TrialPair, PathWithRoomIsKept) { EXPECT_FALSE(run({4}, {10}).is_better); 
 TEST_P(TrialPair, TcpWinsOnlyByWideMarginOverFullPath) {
   EXPECT_TRUE(run({1}, {3}, TrialPlan::Goal::kTcp).is_better);
   EXPECT_FALSE(run({1}, {1.5}, TrialPlan::Goal::kTcp).is_better);
-  EXPECT_FALSE(run({2}, {10}, TrialPlan::Goal::kTcp).is_better);
+}
+
+TEST_P(TrialPair, TcpGetsNoFillerIfItCannotWin) {
+  const TrialResult result = run({2}, {10}, TrialPlan::Goal::kTcp);
+  EXPECT_FALSE(result.is_better);
+  EXPECT_EQ(result.trains, 4);  // the control trains
 }
 
 TEST_P(TrialPair, TcpCanWinWhileThrottledTrafficDips) {

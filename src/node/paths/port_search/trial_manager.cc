@@ -23,7 +23,7 @@ constexpr int kKeptFrames = 3;  // if all are lost, the peer moves when the old 
 // A direct path that has worked for the minimum starts a new backoff.
 constexpr Nanoseconds kOutageRetryMin = 5s, kOutageRetryMax = 10min;
 constexpr TokenBucket kTcpTrialsPerPeer{1, 15s};
-constexpr std::uint32_t kLegTrialRateMax = 1'250'000;  // which makes up to 8.3 MB of filler
+constexpr std::uint32_t kLegTrialRateMax = 1'250'000;  // which makes up to 9 MB of filler
 // A policer may drop DIAL_ME, so this leaves time for three attempts.
 constexpr Nanoseconds kTrialDialTimeout = 11s, kTrialDialInterval = 100ms;
 
