@@ -11,7 +11,8 @@ COPY . .
 ARG JOBS=""
 # The commit that `ginnel version` reports.
 ARG COMMIT=""
-RUN cmake -B build/release -G Ninja -DGINNEL_WITH_SYSTEMD=OFF -DGINNEL_COMMIT="${COMMIT}" \
+RUN cmake -B build/release -G Ninja -DGINNEL_DISTRO_TOOLCHAIN=ON -DGINNEL_WITH_SYSTEMD=OFF \
+    -DGINNEL_COMMIT="${COMMIT}" \
  && cmake --build build/release --parallel "${JOBS:-$(nproc)}" \
  && cmake --install build/release --component program
 RUN packaging/container/make-rootfs /rootfs

@@ -2,8 +2,24 @@
 include(CheckCXXCompilerFlag)
 include(CheckPIESupported)
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  set(ginnel_compiler_minimum 22)
+elseif(GINNEL_DISTRO_TOOLCHAIN)
+  set(ginnel_compiler_minimum 12)
+else()
+  set(ginnel_compiler_minimum 16)
+endif()
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS ginnel_compiler_minimum)
+  message(FATAL_ERROR "Ginnel requires GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} is version "
+    "${CMAKE_CXX_COMPILER_VERSION}. See docs/reference/platforms.md#toolchain. To change the "
+    "compiler, first delete ${CMAKE_BINARY_DIR}.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning would disable unity builds
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)

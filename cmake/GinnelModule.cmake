@@ -60,7 +60,7 @@ function(ginnel_module name)
   add_library(ginnel::${name} ALIAS ginnel_${name})
   set_target_properties(ginnel_${name} PROPERTIES EXPORT_NAME ${name} OPTIMIZE_DEPENDENCIES ON)
   target_link_libraries(ginnel_${name} PUBLIC ${ARG_DEPS})
-  target_compile_features(ginnel_${name} PUBLIC cxx_std_20)
+  target_compile_features(ginnel_${name} PUBLIC cxx_std_23)
   target_include_directories(ginnel_${name} INTERFACE
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src> $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
   if(ARG_COLD)
@@ -101,7 +101,7 @@ function(ginnel_bundle target)
     endif()
   endwhile()
   target_sources(${target} PRIVATE ${objects})
-  target_compile_features(${target} PUBLIC cxx_std_20)
+  target_compile_features(${target} PUBLIC cxx_std_20)  # all that the public headers need
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
 endfunction()
 

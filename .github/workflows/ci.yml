@@ -22,8 +22,12 @@ jobs:
     env:
       CCACHE_DIR: /ccache
     steps:
-      - run: apt-get update && apt-get install -y ca-certificates git
+      - run: apt-get update && apt-get install -y bzip2 ca-certificates git
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: tools/install-toolchain
       - uses: actions/cache@v4
         with:
           path: /ccache

@@ -26,10 +26,10 @@ jobs:
         with:
           fetch-depth: 0  # the upgrade job builds the previous release from the history
       - run: git config --global --add safe.directory "$PWD"
-      - if: matrix.job == 'windows' || matrix.job == 'recipes'
-        uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: tools/install-toolchain
       - if: matrix.job == 'wheel'
         run: apt-get install -y pipx && PIPX_BIN_DIR=/usr/local/bin pipx install auditwheel
       - run: ./dev nightly ${{ matrix.job }}

@@ -4,8 +4,9 @@
 #   cmake --build /tmp/cores && /tmp/cores/kcp
 #
 # -DCORES=kcp builds only that example and requires only its dependencies.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.25...4.4)  # also shipped in the Debian package
 project(ginnel_cores LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 set(CORES base crypto kcp path relay stun swim wire wireguard CACHE STRING "Examples to build")
 find_package(ginnel REQUIRED COMPONENTS ${CORES})

@@ -1,6 +1,6 @@
 /// @file
-/// Result holds either a value or an error. It implements a subset of std::expected so that it can
-/// become an alias in C++23.
+/// Result holds either a value or an error. It implements a subset of std::expected, which programs
+/// in C++20 lack.
 ///
 /// @code
 ///   Result<int, Drop> parse(...) { if (bad) return Fail(Drop::kTooShort); return 7; }

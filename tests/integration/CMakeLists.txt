@@ -10,6 +10,7 @@ ginnel_compile_as(test conformance)
 add_executable(beast_peer programs/beast_peer.cc)
 target_link_libraries(beast_peer PRIVATE ginnel::ginnel Boost::headers)
 ginnel_compile_as(test beast_peer)
+target_compile_options(beast_peer PRIVATE -Wno-deprecated-declarations)  # Beast 1.74 in C++23
 
 add_executable(invariant_worker programs/invariant/worker.cc programs/invariant/worker_main.cc)
 target_link_libraries(invariant_worker PRIVATE ginnel::ginnel)

@@ -2,8 +2,8 @@
 # A plain CMake build and install with Clang, on a fresh system (see tools/debian-root) that lacks
 # the optional dependencies.
 set -euo pipefail
-./dev deps library clang python3-pytest iproute2 lib{cli11,ldns,lwip,qrcodegen,seccomp,spdlog}-dev
-export CC=clang CXX=clang++
+./dev deps library clang-22 python3-pytest iproute2 lib{cli11,ldns,lwip,qrcodegen,seccomp,spdlog}-dev
+export CC=clang-22 CXX=clang++-22
 
 # One error lists everything that is missing.
 cmake -B build >/tmp/missing.log 2>&1 && exit 1

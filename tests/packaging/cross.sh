@@ -4,17 +4,17 @@
 set -euo pipefail
 
 ./dev deps libgmock-dev python3-pytest
-GINNEL_CMAKE_ARGS+=" -DGINNEL_BUILD_TESTS=ON" ./dev build release ginnel libginnel "${@:-unit_tests}" -k 0 2>&1 |
+GINNEL_CMAKE_ARGS+=" -DGINNEL_BUILD_TESTS=ON" ./dev build distro ginnel libginnel "${@:-unit_tests}" -k 0 2>&1 |
   tee build/compiler.log
 # With -Werror, ccache would not supply the packages' objects. It does repeat their warnings.
 if grep -a ': warning: .*\[-W' build/compiler.log; then echo "FAILED: the compiler warns" && exit 1; fi
 
 if [ "$GINNEL_CROSS_ARCH" = arm64 ]; then
-  OBJDUMP=${CROSS_COMPILE}objdump pytest tests/packaging/test_hardening.py --build-dir=build/release
+  OBJDUMP=${CROSS_COMPILE}objdump pytest tests/packaging/test_hardening.py --build-dir=build/distro
 fi
 # qemu-user truncates SO_MEMINFO, which has a socket's drop counter, and TCP_INFO.
 # It also lacks SO_ATTACH_REUSEPORT_CBPF.
 export GTEST_FILTER='-*.CountsReceiveBufferDrops*:UdpSocket.CountsDropsOfAllQueues'
 GTEST_FILTER+=':SocketConnectionTest.DetectsDeadClients*:UdpSocket.QueuesLoseNothing*'
 # The two long simulations are too slow under emulation.
-tools/run-tests build/release -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"
+tools/run-tests build/distro -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"

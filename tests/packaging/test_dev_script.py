@@ -91,7 +91,7 @@ def write_files(root, files):
         (root / name).write_text(textwrap.dedent(text))
 
 
-@pytest.mark.requires("clang++", "cmake", "ninja")
+@pytest.mark.requires("clang++-22", "cmake", "ninja")
 @pytest.mark.parametrize("value", ["1", "1 + 0"], ids=["same_text", "new_text"])
 def test_a_header_that_is_upgraded_during_a_build_is_precompiled_again(tmp_path, project, value):
     header = "template <class T> T f() {{ return {}; }}"

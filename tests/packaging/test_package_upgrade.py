@@ -20,6 +20,8 @@ LAB = "<!-- lab: hub=hub alice=portrestricted bob=portrestricted -->"
 RULES = """
 $(addprefix override_dh_,auto_configure auto_build auto_test auto_install prep installdocs missing strip):
 	@:
+override_dh_shlibdeps:
+\tdh_shlibdeps -l/usr/lib/$(shell dpkg-architecture -qDEB_HOST_MULTIARCH)
 override_dh_builddeb:
 \tdh_builddeb -- -Znone
 """
@@ -83,5 +85,7 @@ def test_ssh_session_survives_upgrading_its_own_host(previous_build, build_dir, 
         shutil.copy(build / "ginnel", f"{runner.workdir}/{name}.program")
     Path(runner.workdir, "session").write_text(SESSION)
     make_debian(f"{workdir}/bob", f"{workdir}/new")
+    # Unlike a real package, the build under test needs the C++ library of GCC 16.
+    sh(f"cp -L --remove-destination $(g++ -print-file-name=libstdc++.so.6) $(realpath {workdir}/bob/usr/lib/*/libstdc++.so.6)")
     runner.hosts["bob"] = Container(f"{workdir}/bob", runner.namespaces["bob"], runner.workdir, exit_stack)
     runner.follow(parse_steps(STEPS.strip()))
