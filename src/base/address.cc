@@ -41,7 +41,7 @@ std::optional<Address> parse_v6(std::string_view text) {
     if (filled >= 16) return std::nullopt;
     const std::size_t colon = text.find(':');
     const std::string_view group = text.substr(0, colon);
-    if (colon == std::string_view::npos && group.find('.') != std::string_view::npos) {
+    if (colon == std::string_view::npos && group.contains('.')) {
       const auto quad = parse_v4(group);
       if (!quad || filled > 12) return std::nullopt;
       for (std::size_t i = 0; i < 4; ++i) out.bytes[filled++] = quad->bytes[12 + i];
@@ -129,7 +129,7 @@ Address Address::from_wire(ConstBytes bytes) {
 
 std::optional<Address> Address::parse(std::string_view text) {
   if (text.empty()) return std::nullopt;
-  return text.find(':') == std::string_view::npos ? parse_v4(text) : parse_v6(text);
+  return text.contains(':') ? parse_v6(text) : parse_v4(text);
 }
 
 bool Address::is_unspecified() const { return *this == Address{} || *this == v4(0, 0, 0, 0); }
@@ -175,7 +175,7 @@ std::optional<Endpoint> Endpoint::parse(std::string_view text) {
   const auto address = Address::parse(host);
   const auto port = parse_decimal<std::uint16_t>(text.substr(colon + 1));
   if (!address || !port) return std::nullopt;
-  if (bracketed != (host.find(':') != std::string_view::npos)) return std::nullopt;
+  if (bracketed != host.contains(':')) return std::nullopt;
   return Endpoint{*address, *port};
 }
 

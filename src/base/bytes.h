@@ -36,7 +36,7 @@ inline bool equal(ConstBytes a, ConstBytes b) { return std::ranges::equal(a, b);
 template <std::endian kOrder, std::unsigned_integral Int>
 constexpr Int convert_endian(Int value) {
   if constexpr (kOrder == std::endian::native) return value;
-  return static_cast<Int>(__builtin_bswap64(value) >> (64 - 8 * sizeof value));
+  return std::byteswap(value);
 }
 
 // Returns lowercase hex.

@@ -45,7 +45,7 @@ std::optional<HostPort> HostPort::parse(std::string_view text) {
   const std::size_t end = bracketed ? text.find(']') : std::min(text.find(':'), text.size());
   if (end == std::string_view::npos) return std::nullopt;
   out.host = bracketed ? text.substr(1, end - 1) : text.substr(0, end);
-  const bool is_v6 = out.host.find(':') != std::string::npos && Address::parse(out.host);
+  const bool is_v6 = out.host.contains(':') && Address::parse(out.host);
   if (bracketed ? !is_v6 : !is_hostname(out.host)) return std::nullopt;
   if (!parse_port_suffix(text.substr(end + (bracketed ? 1 : 0)), out.port)) return std::nullopt;
   return out;

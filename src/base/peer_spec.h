@@ -50,7 +50,7 @@ struct PeerSpec {
   // If `network` is empty, only unqualified names can match.
   static PeerSpec parse(std::string_view text, std::string_view network);
   // Registered names contain no dots, so a name in another domain matches no peer.
-  bool has_foreign_domain() const { return name.find('.') != std::string::npos; }
+  bool has_foreign_domain() const { return name.contains('.'); }
   bool matches(const PeerInfo& peer) const;
 };
 

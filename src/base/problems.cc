@@ -874,7 +874,7 @@ void hide_internal_hint(Remedy& remedy, std::vector<std::string>& arguments) {
 }
 
 void adapt_remedy_for_hub(Error& error) {
-  if (hint_entry(error.remedy).for_command.find(kJoinPlaceholder) != std::string_view::npos)
+  if (hint_entry(error.remedy).for_command.contains(kJoinPlaceholder))
     error.set_remedy(error.remedy, {"hub"});
 }
 

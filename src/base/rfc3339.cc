@@ -30,7 +30,7 @@ class Scanner {
     return out;
   }
   void expect(std::string_view one_of) {
-    if (one_of.find(take()) == std::string_view::npos) fail();
+    if (!one_of.contains(take())) fail();
   }
   // `digits` is at most 4, so this cannot overflow.
   int number(int digits, int max) {

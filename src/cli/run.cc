@@ -49,7 +49,7 @@ int fail(Context& context, const Error& error, bool json) {
 std::string hint_with_dir(const std::string& dir, const Error& error) {
   constexpr std::string_view kProgram = "ginnel ";
   if (error.hint.empty()) return "ginnel help " + std::string(code_name(error.code));
-  const bool help = error.hint.find("help") != std::string::npos;
+  const bool help = error.hint.contains("help");
   if (dir.empty() || help || !error.hint.starts_with(kProgram)) return error.hint;
   std::string out;
   std::string_view rest = error.hint;  // "ginnel join …, or ginnel init …"

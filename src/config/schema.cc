@@ -155,7 +155,7 @@ AssignError set_hubs(Config& c, const Value& v) {
 AssignError set_cidr(Config& c, const Value& v) {
   const auto prefix = Prefix::parse(v.text);
   const bool is_valid = prefix && prefix->address.is_v4() && prefix->length >= 96 + 8 &&
-                        prefix->length <= 96 + 30 && v.text.find('/') != std::string::npos;
+                        prefix->length <= 96 + 30 && v.text.contains('/');
   if (!is_valid) return "must be an IPv4 range from /8 to /30, such as \"10.66.0.0/16\"";
   c.network.cidr = prefix;
   return std::nullopt;
@@ -503,8 +503,7 @@ bool is_secret(std::string_view path) {
   const std::string_view last = path.substr(path.rfind('.') + 1);
   constexpr std::array<std::string_view, 6> kWords = {"proxy", "secret",   "key",
                                                       "token", "password", "psk"};
-  return std::ranges::any_of(
-      kWords, [&](std::string_view word) { return last.find(word) != std::string_view::npos; });
+  return std::ranges::any_of(kWords, [&](std::string_view word) { return last.contains(word); });
 }
 
 std::optional<std::string_view> type_mismatch(KeyType key_type, const Value& value) {

@@ -7,7 +7,7 @@
 namespace ginnel::config {
 
 inline std::optional<std::string> set_proxy(Config& c, const Value& v) {
-  const bool is_url = v.text.find(':') != std::string::npos && tcp_fallback::parse_proxy(v.text);
+  const bool is_url = v.text.contains(':') && tcp_fallback::parse_proxy(v.text);
   if (!is_url && v.text != "auto" && v.text != "none") {
     return R"(must be "auto", "none" or "http://[USER:PASSWORD@]HOST:PORT")";
   }

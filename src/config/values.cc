@@ -147,7 +147,7 @@ std::optional<HubAddress> parse_hub_address(std::string_view text) {
 
 std::string format_hub_address(const HubAddress& hub) {
   const std::string key = hub.key ? hub.key->base64() + "@" : "";
-  const bool v6 = hub.host.find(':') != std::string::npos;
+  const bool v6 = hub.host.contains(':');
   return key + (v6 ? "[" + hub.host + "]" : hub.host) + ":" + std::to_string(hub.port);
 }
 

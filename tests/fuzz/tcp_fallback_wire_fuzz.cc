@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   GINNEL_ASSERT(!(parse_status(text) && is_upgrade_request(text)));
   (void)is_upgrade_request(text);
   const auto proxy = parse_proxy(text);
-  GINNEL_ASSERT(!proxy || proxy->host_port.find('\n') == std::string::npos);
+  GINNEL_ASSERT(!proxy || !proxy->host_port.contains('\n'));
   for (const char* host : {"hub.example.net", "10.0.0.1"}) (void)matches_no_proxy(text, host);
   return 0;
 }

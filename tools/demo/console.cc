@@ -9,7 +9,7 @@ namespace {
 
 bool is_shell_safe(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-         std::string_view("-_./:,=@%+").find(c) != std::string_view::npos;
+         std::string_view("-_./:,=@%+").contains(c);
 }
 
 Args with_dir(const DemoNode& node, const Args& args) {

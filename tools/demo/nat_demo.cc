@@ -141,8 +141,8 @@ Result<void, Error> NatDemo::upgrade_to_direct() {
       console_.ginnel(env_.alice, {"ping", "bob", "--until-direct", "-c", "40", "-i", "0.25"});
   if (!pongs) return Fail(pongs.error());
   const std::string first = first_line(*pongs);
-  const bool relayed = first.find(" via relay") != std::string::npos;
-  const bool punched = pongs->find(" via punched") != std::string::npos;
+  const bool relayed = first.contains(" via relay");
+  const bool punched = pongs->contains(" via punched");
   if (relayed && punched)
     console_.print(
         "(The hub relayed traffic until hole punching opened a direct path through both NATs.)");
@@ -289,8 +289,7 @@ Result<void, Error> NatDemo::await_output(const Args& args, const std::string& t
   command.insert(command.end(), args.begin(), args.end());
   for (int second = 0; second < 120; ++second) {
     const auto output = console_.capture(env_.alice, command);
-    if (output && output->find(text) != std::string::npos)
-      return discard_value(console_.ginnel(env_.alice, args));
+    if (output && output->contains(text)) return discard_value(console_.ginnel(env_.alice, args));
     const auto pings = console_.capture(env_.alice, {"ping", "bob", "-c", "5", "-i", "0.25"});
     if (is_cancelled(discard_value(pings))) return discard_value(pings);
   }

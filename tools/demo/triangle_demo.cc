@@ -89,7 +89,7 @@ Result<void, Error> TriangleDemo::ping_until(std::string_view text) {
         alice_, {"ginnel", "--dir", "alice", "ping", "bob", "-c", "2", "-i", "0.2"});
     if (!ping && ping.error().code == Errc::kCancelled) return Fail(ping.error());
     const auto why = console_.capture(alice_, {"ginnel", "--dir", "alice", "why", "bob"});
-    if (why && why->find(text) != std::string::npos) return {};
+    if (why && why->contains(text)) return {};
   }
   return Fail(
       console_.report_failure("path selection", {Errc::kTimeout, "the path did not change", ""}));

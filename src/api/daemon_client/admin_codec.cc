@@ -39,7 +39,7 @@ struct AdminCaller {
 
   void operator()(const AdminRequest::CancelInvite& x) const {
     doc::CancelInviteRequest request{.revoke_nodes = x.revoke_nodes};
-    if (x.token.find(wire::kTokenPrefix) == std::string_view::npos) {
+    if (!x.token.contains(wire::kTokenPrefix)) {
       request.id = x.token;
     } else {
       request.token = x.token;

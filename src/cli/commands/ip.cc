@@ -47,7 +47,7 @@ Outcome run_ip(Context& context, const Arguments& arguments) {
                                          [&] { return overlay_addresses(context, arguments); });
   if (!addresses) return Fail(addresses.error());
   std::erase_if(*addresses, [&](const std::string& address) {
-    return arguments.has(address.find(':') == std::string::npos ? "--ipv6" : "--ipv4");
+    return arguments.has(address.contains(':') ? "--ipv4" : "--ipv6");
   });
   if (addresses->empty())
     return Fail(Error{Errc::kUnknownPeer, "the node has no such address", "ginnel peers"});

@@ -20,7 +20,7 @@ constexpr int kKeepaliveSeconds = 25;
 
 // Converts addresses to host prefixes, such as "10.66.9.7/32" or "fd12::7/128".
 std::vector<std::string> host_ranges(std::vector<std::string> addresses) {
-  for (std::string& text : addresses) text += text.find(':') == std::string::npos ? "/32" : "/128";
+  for (std::string& text : addresses) text += text.contains(':') ? "/128" : "/32";
   return addresses;
 }
 

@@ -52,7 +52,7 @@ void TopView::add(doc::Status status) {
 }
 
 void TopView::sort_by(char key) {
-  if (std::string_view("tnrl").find(key) != std::string_view::npos) order_ = key;
+  if (std::string_view("tnrl").contains(key)) order_ = key;
 }
 
 double TopView::weight(const doc::Peer& peer) const {

@@ -169,7 +169,7 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
     if (is_advertised(node, rule)) continue;
     const auto id = node.resolve(rule.via);
     const std::string name = id ? lookup_peer(node, *id).name : revoked_name(node, rule.via);
-    const bool is_tag = rule.via.find('=') != std::string::npos;
+    const bool is_tag = rule.via.contains('=');
     const char* note =
         id || is_tag ? "accepted, but not advertised" : "accepted, but no node has this name";
     if (!id && !name.empty()) note = "revoked; accept the route again from its successor";

@@ -122,8 +122,7 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
 }
 
 bool HostsFile::is_intact() const {
-  return written_.empty() ||
-         read_system_file(path_).find(hosts_block(id_, process_, written_)) != std::string::npos;
+  return written_.empty() || read_system_file(path_).contains(hosts_block(id_, process_, written_));
 }
 
 void HostsFile::request_access() const {

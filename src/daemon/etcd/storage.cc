@@ -114,7 +114,7 @@ Result<std::uint64_t, kv::Response> Storage::commit(const Transaction& transacti
   operations.push_back(put(prefix_ + kv::kDataEnd, ""));
   const auto body = call({{"compare", std::move(conditions)}, {"success", std::move(operations)}});
   if (!body) {
-    const bool is_full = body.error().text.find("database space exceeded") != std::string::npos;
+    const bool is_full = body.error().text.contains("database space exceeded");
     return Fail(kv::failure(is_full ? Status::kFull : Status::kUnknown, body.error().text));
   }
   const json document = json::parse(*body, nullptr, false);

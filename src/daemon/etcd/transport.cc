@@ -140,8 +140,7 @@ Result<void, Error> CurlTransport::log_in() {
       post(authenticate(options_.user, text.substr(0, text.find_first_of("\r\n"))),
            options_.timeout * kAuthTimeoutFactor);
   // As with etcd's own client, credentials can be deployed before authentication is enabled.
-  if (!response && response.error().text.find("authentication is not enabled") != std::string::npos)
-    return {};
+  if (!response && response.error().text.contains("authentication is not enabled")) return {};
   if (!response) return Fail(response.error());
   auto token = parse_auth_token(*response);
   if (!token) return Fail(failure(Errc::kDenied, "malformed authentication token"));

@@ -183,7 +183,7 @@ class TableWriter {
   }
   std::string counter(const std::string& name) {
     const std::string declaration = "counter " + name + " {}\n";
-    if (declarations_.find(declaration) == std::string::npos) declarations_ += declaration;
+    if (!declarations_.contains(declaration)) declarations_ += declaration;
     return "counter name " + name;
   }
   std::string drop(const std::string& reason) { return counter("drop_" + reason) + " drop"; }

@@ -62,8 +62,7 @@ std::uint64_t memory_limit_bytes() {
   for (std::string line; std::getline(groups, line);) {
     const std::string group = line.substr(std::min(line.find('/'), line.size()));
     if (line.starts_with("0::")) apply("/sys/fs/cgroup", group, "/memory.max");
-    if (line.find(":memory:") != std::string::npos)
-      apply("/sys/fs/cgroup/memory", group, "/memory.limit_in_bytes");
+    if (line.contains(":memory:")) apply("/sys/fs/cgroup/memory", group, "/memory.limit_in_bytes");
   }
   return out;
 }

@@ -23,6 +23,7 @@
 #pragma once
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -191,7 +192,7 @@ class Encoder {
   template <class T>
   void put(const T& value) {
     if constexpr (std::is_enum_v<T>) {
-      put(static_cast<std::underlying_type_t<T>>(value));
+      put(std::to_underlying(value));
     } else {
       T::layout(*this, value);
     }

@@ -58,7 +58,7 @@ std::optional<Rejection> validate_kind(const Offer& offer) {
 }  // namespace
 
 bool is_file_name(std::string_view name) {
-  return !name.empty() && name != "." && name != ".." && name.find('/') == std::string_view::npos &&
+  return !name.empty() && name != "." && name != ".." && !name.contains('/') &&
          !has_control_character(name);
 }
 

@@ -17,7 +17,7 @@ const wire::RouteAdvertisement& advertisement_in(const records::RecordPtr& recor
 
 directory::Key router_key(const AcceptRule& rule) {
   if (const auto id = Id::parse(rule.via)) return directory::id_key(*id);
-  const bool is_tag = rule.via.find('=') != std::string::npos;
+  const bool is_tag = rule.via.contains('=');
   return is_tag ? directory::tag_key(rule.via) : directory::name_key(rule.via);
 }
 

@@ -254,7 +254,7 @@ class ElectionFaultTest : public MasterElectionTest {
   }
   bool reports(const TestNode& node, std::string_view cause) {
     const auto outage = node.node->election_manager().diagnose(wire_.now());
-    return outage && outage->error.text.find(cause) != std::string::npos;
+    return outage && outage->error.text.contains(cause);
   }
   void isolate_first_hub() {
     wire_.drop = [this](const Endpoint& from, const Endpoint& to) {

@@ -451,7 +451,7 @@ class UnsetClockTest : public MultiHubTest {
   bool reports_clock_error(const Hub& hub, std::size_t times, std::string_view text) const {
     const auto all = diagnoses(hub);
     return all.size() == times && std::ranges::all_of(all, [&](const Error& error) {
-             return error.code == Errc::kClock && error.text.find(text) != std::string::npos;
+             return error.code == Errc::kClock && error.text.contains(text);
            });
   }
   void expect_recovery(Hub& hub) {

@@ -295,7 +295,7 @@ TEST_F(Attack, RateLimitsRejectionWarnings) {
   const auto notices = [&] {
     return std::ranges::count_if(hub_->events, [](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
-      return notice && notice->text.find("rejected this node") != std::string::npos;
+      return notice && notice->text.contains("rejected this node");
     });
   };
   for (int i = 0; i < 300; ++i) {

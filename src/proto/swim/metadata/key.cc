@@ -33,7 +33,7 @@ bool Key::is_valid() const {
     case Keyspace::kPublished: return owner.empty() && name.empty();
     case Keyspace::kMember:
       return !owner.empty() && owner.size() <= kNameBytesMax && !name.empty() &&
-             owner.find('\0') == std::string::npos;
+             !owner.contains('\0');
   }
   return false;
 }
