@@ -1,5 +1,6 @@
 # Compiler and linker flags. All are directory-scoped, so none reaches a parent project.
 include(CheckCXXCompilerFlag)
+include(CheckCXXSymbolExists)
 include(CheckPIESupported)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -35,6 +36,13 @@ add_compile_options(-Wall -Wextra -Wshadow -Wconversion
   -Wno-missing-field-initializers  # designated initializers rely on member defaults
   -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=
   -ffp-contract=off)  # fused multiply-add would make simulations differ between architectures
+
+# If libstdc++ was configured for glibc before 2.30, as conda-forge's is, its condition variables
+# wait on the wall clock. Setting that clock back would then delay our timeouts by as much.
+check_cxx_symbol_exists(pthread_cond_clockwait pthread.h GINNEL_HAS_COND_CLOCKWAIT)
+if(GINNEL_HAS_COND_CLOCKWAIT)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
+endif()
 
 if(WIN32)
   add_compile_definitions(_WIN32_WINNT=0x0A00 WIN32_LEAN_AND_MEAN NOGDI NOMINMAX=1)

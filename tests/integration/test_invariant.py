@@ -62,6 +62,18 @@ def test_durable_message_on_a_slow_link_is_sent_once(private_network, artifact, 
     cluster.check()
 
 
+def test_a_wait_does_not_depend_on_the_wall_clock(artifact, workdir, exit_stack):
+    """The workers' wall clock is an hour ahead of the kernel's, as if it had been set back during each wait."""
+    cluster = ProcessCluster(artifact, exit_stack, workdir, {"a": "embedded", "b": "embedded"})
+    for node in "ab":
+        cluster.start(node)
+    cluster.subscribe("b", "data", delay=600, style="deferred")
+    message = cluster.command("a", "send", "b", seconds=5)
+    assert cluster.wait_until(lambda: message.first("received"))
+    cluster.close("a", linger=1)
+    assert cluster.wait_until(lambda: cluster.has_exited("a"))
+
+
 @pytest.fixture
 def cluster(artifact, workdir, exit_stack, mode):
     cluster = ProcessCluster(artifact, exit_stack, workdir, {"a": "embedded", "b": mode, "c": mode})
