@@ -71,6 +71,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 else()
   add_compile_options(-Wno-sign-conversion)  # implied by -Wconversion in Clang only
+  # Clang 22 rejects the way in which fmt 10, that of Debian 13, checks format strings.
+  if(fmt_VERSION MATCHES "^10\\.")
+    add_compile_definitions(FMT_CONSTEVAL=)
+  endif()
 endif()
 
 # Tests and the simulator use small 64-bit values as sizes.
