@@ -14,7 +14,8 @@ set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_FIND_ROOT_PATH}/lib/pkgconfig)
 set(ENV{PKG_CONFIG_PATH} "")
 
 # The compiler's runtime is linked statically, so it cannot conflict with an application's.
-set(CMAKE_EXE_LINKER_FLAGS_INIT -static)
-set(CMAKE_SHARED_LINKER_FLAGS_INIT -static)
+# In C++23, both that runtime and its headers define type_info's operator== (GCC bug 110572).
+set(CMAKE_EXE_LINKER_FLAGS_INIT "-static -Wl,-Xlink=-force:multiple")
+set(CMAKE_SHARED_LINKER_FLAGS_INIT "-static -Wl,--allow-multiple-definition")
 # GNU ld needs minutes for the larger tests.
 string(APPEND CMAKE_EXE_LINKER_FLAGS_INIT " -B${CMAKE_CURRENT_LIST_DIR}/lld")
