@@ -99,9 +99,9 @@ def target_rows(results):
 def parse_arguments():
     parser = argument_parser(__doc__)
     add = parser.add_argument
-    add("--nodes", type=int, nargs="*", default=[100, 500, 1000, 3000, 10_000], help="sizes with one hub")
+    add("--nodes", type=int, nargs="*", default=[100, 500, 1000, 10_000], help="sizes with one hub")
     add("--three-hubs", type=int, nargs="*", default=[3000], help="sizes with three hubs")
-    add("--nebula", type=int, nargs="*", default=[100, 250], help="sizes for Nebula, which must be in PATH")
+    add("--nebula", type=int, nargs="*", default=[100], help="sizes for Nebula, which must be in PATH")
     add("--dir", default="/var/tmp", help="a directory on the disk that the daemons use")
     add("--start-seconds", type=float, default=10, help="how long a probe's start is taken to last")
     add("--settle-seconds", type=float, default=60, help="until every node counts as idle")
