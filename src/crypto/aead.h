@@ -2,8 +2,8 @@
 //
 // libsodium, which needs no context, handles the first messages under a key and those with
 // associated data. libcrypto handles the rest: it is faster, but needs about 1 KiB of contexts,
-// allocated on first use. A mostly idle session therefore stores only its key. Where it is
-// installed, intel-ipsec-mb takes the place of libcrypto.
+// allocated on first use. A mostly idle session therefore stores only its key. On processors with
+// AVX-512, intel-ipsec-mb takes the place of libcrypto if it is installed.
 //
 // Not thread-safe. Never seal twice with the same (key, counter) pair.
 #pragma once

@@ -71,7 +71,7 @@ TEST(Aead, RejectsTruncation) {
   }
 }
 
-// The parameter enables intel-ipsec-mb. If it is not installed, both cases test libcrypto.
+// The parameter enables intel-ipsec-mb. Without it or AVX-512, both cases test libcrypto.
 class AeadBackend : public ::testing::TestWithParam<bool> {
  protected:
   ~AeadBackend() override { detail::enable_ipsec_mb(true); }

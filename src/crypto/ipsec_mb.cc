@@ -26,6 +26,8 @@ struct IpsecMb {
 
 std::optional<IpsecMb> load_ipsec_mb() {
   if (::getauxval(AT_BASE) == 0) return std::nullopt;  // a static program cannot load libraries
+  // Without AVX-512, libcrypto is faster for full-size packets.
+  if (!__builtin_cpu_supports("x86-64-v4")) return std::nullopt;
   const std::string name = "libIPSec_MB.so." + std::to_string(IMB_VERSION_NUM >> 16);
   void* const library = ::dlopen(name.c_str(), RTLD_NOW | RTLD_LOCAL);
   if (!library) return std::nullopt;
@@ -50,10 +52,8 @@ class ThreadManager {
     static const std::optional<IpsecMb> library = load_ipsec_mb();
     if (!library) return;
     manager_ = {library->allocate(0), library->free};
-    IMB_ARCH architecture = IMB_ARCH_NONE;
-    if (manager_) library->initialize(manager_.get(), &architecture);
-    // Older processors gain nothing over libcrypto.
-    if (manager_ && (architecture < IMB_ARCH_AVX2 || manager_->imb_errno != 0)) manager_.reset();
+    if (manager_) library->initialize(manager_.get(), nullptr);
+    if (manager_ && manager_->imb_errno != 0) manager_.reset();
   }
 
   static IMB_MGR* get(bool may_create = true) {

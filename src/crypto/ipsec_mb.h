@@ -1,5 +1,5 @@
-// ChaCha20-Poly1305 from intel-ipsec-mb, which is faster than libcrypto on amd64. Internal to this
-// module.
+// ChaCha20-Poly1305 from intel-ipsec-mb, which is faster than libcrypto with AVX-512. Internal to
+// this module.
 //
 // The library is larger than all of Ginnel, so it is optional: it is loaded on first use, if its
 // header was found at build time and the same release is installed. Thread-safe.
