@@ -9,7 +9,7 @@ CONFIRMED = ("send_acked", "send_master", "request", "request_waiting")
 REJECTIONS = ("E_WOULD_BLOCK", "E_NOT_SERVED", "E_REFUSED", "E_NO_SUBSCRIBER")
 DISCONNECTIONS = ("outage", "loss", "daemon", "down", "revoked")
 CONSUMER_FAULTS = ("unsubscribed from data", "denied", "clock")
-PREVIOUS_RELEASE = "previous release"  # the fault of a node for as long as it runs that
+PREVIOUS_RELEASE = "previous release"  # recorded as a fault while a node runs that release
 LEAVE_SECONDS = 3  # see Node::close()
 EXAMPLES_MAX = 2
 # What a peer may send. On a slow link, the transport adds up to two thirds in headers, probes and lost packets.
