@@ -66,18 +66,21 @@ def measure(network, options):
 
 
 def run(kind, options, nodes, hubs):
-    """Returns the figures, and why they are missing if they are."""
+    """Returns the figures, and why some are missing if they are. Those from before a timeout are valid."""
+    figures, problem = {}, None
     with contextlib.ExitStack() as stack:
         directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="fleet-", dir=options.dir))
         network = kind(options, nodes, hubs, directory, stack)
         try:
-            figures, problem = dict(measure(network, options)), None
+            for key, value in measure(network, options):
+                if value is not None:
+                    figures[key] = value
         except GeneratorError as error:
-            problem = str(error)
+            figures, problem = {}, str(error)
         except TimeoutError as error:
             problem = f"{error} took over {options.limit} s"
     print(f"{kind.__name__}, {hubs} hubs, {nodes} nodes: {problem or figures}", file=sys.stderr)
-    return ({}, problem) if problem else ({key: value for key, value in figures.items() if value is not None}, None)
+    return figures, problem
 
 
 def format_figure(figures, key):
@@ -89,8 +92,10 @@ def target_rows(results):
         if key in (figures := results.get((name, nodes), {})):
             yield [f"{name}, {nodes:,} nodes", FIGURES[key][0], format_figure(figures, key),
                    f"{limit}: {verdict(figures[key] <= limit)}"]
-    small, large = (results.get((ONE_HUB, nodes)) for nodes in (500, 10_000))
-    for key in ("probe_start", "probe_traffic", "probe_memory") if small and large else ():
+    small, large = (results.get((ONE_HUB, nodes), {}) for nodes in (500, 10_000))
+    for key in ("probe_start", "probe_traffic", "probe_memory"):
+        if key not in small or key not in large:
+            continue
         growth = large[key] / small[key]
         yield ["10,000 nodes against 500", FIGURES[key][0], f"{growth:.2f}",
                f"{PROBE_GROWTH_MAX}: {verdict(growth <= PROBE_GROWTH_MAX)}"]
@@ -128,7 +133,7 @@ def main():
         for nodes in sizes:
             results[name, nodes], problem = run(kind, options, nodes, hubs)
             if problem:
-                problems.append(f"**Rejected:** {name} with {nodes:,} nodes, because {problem}.")
+                problems.append(f"**Incomplete:** {name} with {nodes:,} nodes, because {problem}.")
             for key, value in results[name, nodes].items():
                 plotted.setdefault(FIGURES[key][0], {}).setdefault(name, []).append((nodes, value))
     plotted.pop(FIGURES["elections"][0], None)
