@@ -549,6 +549,14 @@ def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim, dest
             while True:
                 sender.sendall(bytes(1 << 16))
 
+    def receive_until_reset(receiver):
+        with pytest.raises(ConnectionResetError):
+            # The router's NAT may discard the new stack's probe. Then only a segment of this end elicits the reset.
+            if destination == PRINTER and receiver in (idle[1], upload[1]):
+                receiver.sendall(b"x")
+            while receiver.recv(1 << 16):
+                pass
+
     idle, upload, download = open_connection(), open_connection(), open_connection()
     senders, receivers = zip(upload, reversed(download))
     pid = stack_pid(node)
@@ -556,14 +564,9 @@ def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim, dest
         sending = pool.map(send_until_reset, senders)
         assert all(receiver.recv(1) for receiver in receivers)
         os.kill(pid, signal.SIGKILL)
-        for receiver in receivers:
-            with pytest.raises(ConnectionResetError):
-                while receiver.recv(1 << 16):
-                    pass
+        for receiver in receivers + idle:
+            receive_until_reset(receiver)
         list(sending)
-    if destination == PRINTER:
-        idle[1].sendall(b"x")  # the router's NAT discards the new stack's probe
-    assert_reset(*idle)
 
     client, server = open_connection()
     client.sendall(b"x")
