@@ -16,6 +16,10 @@ std::atomic<int> threads_with_signals{0};
 
 }  // namespace
 
+// Clang links a sanitizer into the program, where the definition below replaces its interceptor.
+// The sanitizer must still see each new thread, so it is called by its other name.
+extern "C" [[gnu::weak]] decltype(pthread_create) __interceptor_pthread_create;
+
 // Interposes libc's pthread_create.
 extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attributes,
                               void* (*start)(void*), void* argument) {
@@ -25,7 +29,8 @@ extern "C" int pthread_create(pthread_t* thread, const pthread_attr_t* attribute
   ::pthread_sigmask(SIG_SETMASK, nullptr, &blocked);
   ++threads_started;
   if (::sigismember(&blocked, SIGUSR1) == 0) ++threads_with_signals;
-  return create(thread, attributes, start, argument);
+  const Create next = __interceptor_pthread_create ? __interceptor_pthread_create : create;
+  return next(thread, attributes, start, argument);
 }
 
 namespace ginnel {
