@@ -555,7 +555,7 @@ def test_death_of_the_stack_resets_its_connections(lab, exit_stack, victim, dest
             if destination == PRINTER and receiver in (idle[1], upload[1]):
                 receiver.sendall(b"x")
             while receiver.recv(1 << 16):
-                pass
+                assert receiver not in idle
 
     idle, upload, download = open_connection(), open_connection(), open_connection()
     senders, receivers = zip(upload, reversed(download))
