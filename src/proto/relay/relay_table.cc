@@ -69,8 +69,8 @@ Result<void, Drop> RelayTable::admit(Instant now, ConstBytes packet, const Heade
 bool RelayTable::consume_signaling_quota(Instant now, const Header& header, std::size_t bytes) {
   constexpr Nanoseconds kPerByte = Nanoseconds(1s) / std::int64_t{kSignalingQuota.bytes_per_second};
   // Neither node knows the other's key, so it cannot aim for the bucket of another pair.
-  const std::uint64_t hash =
-      crypto::siphash(find(header.source)->key, bytes_of(find(header.destination)->key));
+  const auto hash = static_cast<std::size_t>(
+      crypto::siphash(find(header.source)->key, bytes_of(find(header.destination)->key)));
   Instant& full_at = slots_[hash & (slots_.size() - 1)].signaling_full_at;
   const Instant next = std::max(full_at, now) + kPerByte * static_cast<std::int64_t>(bytes);
   if (next - now > kPerByte * std::int64_t{kSignalingQuota.burst_bytes}) return false;

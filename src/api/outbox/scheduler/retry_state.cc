@@ -20,8 +20,9 @@ std::size_t RetryState::free_slots() const {
   // A destination keeps its minimum whatever the others use.
   const std::size_t limit =
       in_flight_bytes_ < share_.bytes ? std::max(share_.messages, window_min()) : window_min();
-  return std::min(window_ - std::min<std::size_t>(newest_sent_ - newest_accepted_, window_),
-                  limit - std::min(in_flight_.size(), limit));
+  const auto unaccepted =
+      static_cast<std::size_t>(std::min<std::uint64_t>(newest_sent_ - newest_accepted_, window_));
+  return std::min(window_ - unaccepted, limit - std::min(in_flight_.size(), limit));
 }
 
 // For new messages.
@@ -88,7 +89,8 @@ void RetryState::retry(Sequence sequence, Instant at) {
 void RetryState::handle_accepted(Sequence sequence) {
   const auto attempt = in_flight_.find(sequence);
   if (attempt == in_flight_.end() || attempt->second.number != awaited_) return;
-  const std::size_t later = std::min<std::size_t>(newest_sent_ - awaited_, in_flight_.size());
+  const auto later =
+      static_cast<std::size_t>(std::min<std::uint64_t>(newest_sent_ - awaited_, in_flight_.size()));
   window_ = std::clamp(2 * (in_flight_.size() - later), window_, kBurstMessagesMax);
   newest_accepted_ = std::max(newest_accepted_, std::exchange(awaited_, 0));
 }

@@ -429,7 +429,7 @@ void UplinkManager::probe(Instant now, std::size_t index, std::size_t padded_byt
     targets.insert(hub->is_to_online_hub() ? targets.begin() : targets.end(), all.front());
     // This uplink may reach the hub only at another address.
     if (all.size() > 1 && monitor.unanswered() > 0)
-      targets.push_back(all[1 + rng_.below(all.size() - 1)]);
+      targets.push_back(all[1 + rng_.index(all.size() - 1)]);
     if (index == selected_ && pings < kProbedHubs && hub->is_to_online_hub() &&
         hub->uses_path(kSocket) && std::ranges::count(all, hub->route->endpoint) > 0 &&
         hub->last_activity() > now - 1s) {
