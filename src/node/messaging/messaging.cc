@@ -87,6 +87,7 @@ bool Messaging::handle_packet(Instant now, Session& session, wire::FrameType typ
   if (!handled) {
     ++sessions_.losses_of(session).kcp_packets;
     out_.count_drop(DropReason::kStreamPacket);
+    if (handled.error() == Channels::Drop::kEpochMismatch) session.hello.handle_epoch_mismatch(now);
   }
   // Data of a reset stream is acknowledged, or aborting a transfer would look like congestion.
   return handled || type != wire::FrameType::kKcp ||

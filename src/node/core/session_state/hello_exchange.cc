@@ -15,6 +15,10 @@ void HelloExchange::start(Instant now) {
   deadline_ = now + timeout_;
 }
 
+void HelloExchange::handle_epoch_mismatch(Instant now) {
+  if (is_complete() && !challenging_ && now >= accepted_at_ + kMismatchGracePeriod) challenge(now);
+}
+
 void HelloExchange::set_metered(Instant now, bool is_metered) {
   if (is_metered == is_metered_ || (sent_ > 0 && (challenging_ || !is_complete()))) return;
   is_metered_ = is_metered;
@@ -32,6 +36,7 @@ HelloExchange::Epoch HelloExchange::classify(std::uint64_t epoch, Instant key_pa
 }
 
 void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_pair_created) {
+  accepted_at_ = now;
   key_pair_created_ = key_pair_created;
   challenging_ = false;
   send_once_ = false;

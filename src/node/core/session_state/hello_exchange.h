@@ -36,6 +36,11 @@ class HelloExchange {
     retry_.start(now);
   }
 
+  // Call for a KCP frame with other epochs than the current ones. A reply does not show which HELLO
+  // it answers, so it may have ended the announcement of an epoch that never arrived. Repeats the
+  // exchange, unless the last HELLO is so recent that the frame was probably sent before it.
+  void handle_epoch_mismatch(Instant now);
+
   // Sets the flag kMetered of the local HELLOs, and repeats the exchange if the peer has the old
   // value. Does nothing while a HELLO is unanswered, since the reply would not show which value has
   // arrived, so call it regularly.
@@ -95,12 +100,13 @@ class HelloExchange {
   static constexpr Nanoseconds kInitialTimeout = 3s;
   static constexpr Nanoseconds kTimeoutMax = 48s;
   static constexpr Nanoseconds kRejectionRetry = 2s;
+  static constexpr Nanoseconds kMismatchGracePeriod = 1s;
 
   wire::Negotiated negotiated_;
   std::uint64_t own_epoch_;
   std::uint64_t peer_epoch_ = 0;  // 0 before the first HELLO
   std::uint64_t max_peer_epoch_ = 0;
-  Instant key_pair_created_;  // for the last accepted HELLO
+  Instant accepted_at_, key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;
   bool is_metered_ = false;

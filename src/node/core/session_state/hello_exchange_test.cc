@@ -89,6 +89,24 @@ TEST(HelloExchange, ChallengeRetransmitsWithoutReset) {
   EXPECT_FALSE(exchange.is_due(kFirstKeys + 9s));
 }
 
+TEST(HelloExchange, PersistentEpochMismatchRepeatsTheExchange) {
+  HelloExchange exchange(1);
+  exchange.handle_epoch_mismatch(kFirstKeys);
+  EXPECT_FALSE(exchange.next_timeout()) << "the peer is not accepted";
+  wire::Hello response = hello_of(7);
+  response.certificate_accepted = true;
+  exchange.accept(kFirstKeys, response, kFirstKeys);
+  exchange.handle_epoch_mismatch(kFirstKeys + 500ms);
+  EXPECT_FALSE(exchange.next_timeout()) << "the frame may be older than the HELLO";
+
+  const Instant now = kFirstKeys + 2s;
+  exchange.handle_epoch_mismatch(now);
+  ASSERT_TRUE(exchange.is_due(now));
+  EXPECT_TRUE(exchange.next_hello(now).reply_requested);
+  exchange.handle_epoch_mismatch(now);
+  EXPECT_FALSE(exchange.is_due(now)) << "further frames must not reset the backoff";
+}
+
 // Packets may be reordered.
 TEST(HelloExchange, EpochMustIncreaseWithinKeyPair) {
   HelloExchange exchange(1);

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "base/problems.h"
+#include "base/rng.h"
 #include "node/core/identity/epoch.h"
 #include "node/hub/registrar.h"
 #include "node/messaging/message_sender.h"
@@ -33,6 +34,17 @@ class IncarnationTest : public NodeTest {
   }
   void run_for(Nanoseconds span) {
     wire_.run(span, [] { return false; });
+  }
+  // Returns true if a message gets from `alice` to the hub, and another one back.
+  bool exchange_messages(TestNode& alice, const std::string& text) {
+    alice.node->receiver().subscribe("chat");
+    hub_->node->receiver().subscribe("chat");
+    EXPECT_TRUE(alice.node->messages().send(wire_.now(), "hub", "chat", bytes_of(text)));
+    EXPECT_TRUE(hub_->node->messages().send(wire_.now(), "alice", "chat", bytes_of(text)));
+    const auto received = [&](const TestNode& node) {
+      return std::ranges::any_of(node.messages, [&](const auto& m) { return m.second == text; });
+    };
+    return wire_.run(30s, [&] { return received(alice) && received(*hub_); });
   }
 
   Config config_;
@@ -230,16 +242,6 @@ TEST_F(IncarnationTest, ClonedHubDoesNotCapturePeers) {
 TEST_F(IncarnationTest, OriginalRecoversAfterCloneStops) {
   const auto first = start_alice(at_);
   ASSERT_TRUE(wire_.run(2s, [&] { return online(*first) && sees_online(*hub_, "alice"); }));
-  const auto exchange_messages = [&](TestNode& alice, const std::string& text) {
-    alice.node->receiver().subscribe("chat");
-    hub_->node->receiver().subscribe("chat");
-    EXPECT_TRUE(alice.node->messages().send(wire_.now(), "hub", "chat", bytes_of(text)));
-    EXPECT_TRUE(hub_->node->messages().send(wire_.now(), "alice", "chat", bytes_of(text)));
-    const auto received = [&](const TestNode& node) {
-      return std::ranges::any_of(node.messages, [&](const auto& m) { return m.second == text; });
-    };
-    return wire_.run(30s, [&] { return received(alice) && received(*hub_); });
-  };
   EXPECT_TRUE(exchange_messages(*first, "before"));
   first->host->down = true;
   const auto copy = start_alice(next_endpoint());
@@ -250,6 +252,37 @@ TEST_F(IncarnationTest, OriginalRecoversAfterCloneStops) {
   run_for(60s);
   EXPECT_TRUE(online(*first));
   EXPECT_TRUE(exchange_messages(*first, "after"));
+}
+
+// On a slow link, HELLOs cross, and a reply does not show which one it answers. Whichever of them
+// are lost, both sides must agree on the epochs without waiting for a rekey.
+TEST_F(IncarnationTest, OriginalRecoversAfterCloneOnSlowLossyLink) {
+  Rng rng = Rng::from_seed(1);
+  const auto first = start_alice(at_);
+  ASSERT_TRUE(wire_.run(2s, [&] { return online(*first); }));
+  for (int round = 0; round < 200; ++round) {
+    first->host->down = true;
+    const Endpoint elsewhere = next_endpoint();
+    const auto copy = start_alice(elsewhere);
+    ASSERT_TRUE(wire_.run(60s, [&] { return online(*copy); }));
+    wire_.remove(elsewhere.address);
+    first->host->down = false;
+
+    const Nanoseconds delay = rng.between(150ms, 400ms);  // HELLO repeats within an RTT
+    wire_.extra_delay = [delay](const Endpoint&, const Endpoint&) { return delay; };
+    wire_.drop = [&](const Endpoint&, const Endpoint&) { return rng.chance(0.5); };
+    const auto is_back = [&] {
+      const Session* at_hub = hub_->node->sessions().find(alice_identity_.id());
+      const Session* at_alice = first->node->sessions().find(identity_.id());
+      return at_hub && at_alice && at_hub->hello.peer_epoch() == at_alice->hello.own_epoch();
+    };
+    ASSERT_TRUE(wire_.run(300s, is_back));
+    run_for(rng.between(0ms, 500ms));
+    wire_.extra_delay = nullptr;
+    wire_.drop = nullptr;
+    run_for(5s);
+    EXPECT_TRUE(exchange_messages(*first, "round " + std::to_string(round))) << round;
+  }
 }
 
 TEST_F(IncarnationTest, RestartAtNewAddressIsNotADuplicate) {
