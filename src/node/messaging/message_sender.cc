@@ -343,6 +343,8 @@ Channels* MessageSender::channels_for(Session& session, const Parcel& parcel) {
   // A peer with suspended channels may still hold its half of their state. Only its HELLO shows
   // whether they must be resumed or replaced.
   if (epoch == 0 || suspended_.find(parcel.peer)) return nullptr;
+  // So may a replaced incarnation, whose HELLO will change our epoch.
+  if (sessions_.epoch_history(parcel.peer).may_be_replaced(epoch)) return nullptr;
   session.messages.channels =
       std::make_unique<Channels>(Channels::Options{session.hello.own_epoch(), epoch}, budget_);
   return session.messages.channels.get();

@@ -28,15 +28,14 @@ void Messaging::cancel(std::uint64_t call) {
 Messaging::ChannelsState Messaging::begin_incarnation(Instant now, Session& session,
                                                       std::uint64_t peer_epoch) {
   const bool had_channels = session.messages.channels != nullptr;
-  if (!had_channels)
-    session.messages.channels =
-        suspended_.take(*session.id, {session.hello.own_epoch(), peer_epoch});
-  const bool is_new_epoch =
-      !session.messages.channels || session.messages.channels->peer_epoch() != peer_epoch;
+  const Channels::Options epochs{session.hello.own_epoch(), peer_epoch};
+  if (!had_channels) session.messages.channels = suspended_.take(*session.id, epochs);
+  const bool is_new_epoch = !session.messages.channels ||
+                            session.messages.channels->peer_epoch() != epochs.peer_epoch ||
+                            session.messages.channels->own_epoch() != epochs.own_epoch;
   if (is_new_epoch) {
     const Error restarted{Errc::kUnreachable, "the peer restarted; delivery status is unknown", ""};
     sessions_.retire(end_incarnation(session, MessageSender::PeerLoss::kRestarted, restarted));
-    const Channels::Options epochs{session.hello.own_epoch(), peer_epoch};
     session.messages.channels = std::make_unique<Channels>(epochs, budget_);
   }
   // Resumed channels had packets in flight on an earlier session, whose outcomes nobody will

@@ -133,7 +133,7 @@ void HelloHandler::reject_version(Instant now, Session& session, const wire::Hel
 void HelloHandler::accept_hello(Instant now, Session& session, const wire::Hello& hello,
                                 const PeerRecord& record, bool is_newer) {
   const bool was_ready = session.is_ready();
-  session.hello.accept(now, hello, session.key_pair_created);
+  session.hello.accept(now, hello, session.key_pair_created, sessions_.epoch_history(record.id));
   device_.make_permanent(session.handle);
   // A hub relays only for the incarnation that it has accepted, so peers check direct handshakes.
   if (!config_.hub && !record.id.is_hub())

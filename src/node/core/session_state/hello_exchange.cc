@@ -35,18 +35,24 @@ HelloExchange::Epoch HelloExchange::classify(std::uint64_t epoch, Instant key_pa
   return key_pair_created < key_pair_created_ || is_reordered ? Epoch::kStale : Epoch::kNewer;
 }
 
-void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_pair_created) {
+void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_pair_created,
+                           EpochHistory& history) {
+  // A key pair belongs to one incarnation, so a change within it is the peer's own bump. Answering
+  // that with another one could go on forever.
+  const bool is_same_incarnation = was_ever_accepted() && key_pair_created == key_pair_created_;
+  const bool is_old_incarnation = !is_same_incarnation && history.may_be_replaced(remote.epoch);
+  if (is_old_incarnation) own_epoch_ = std::max(own_epoch_, history.own_max) + 1;
+  history = {.own_max = std::max(history.own_max, own_epoch_),
+             .peer_last = remote.epoch,
+             .peer_max = std::max(history.peer_max, remote.epoch)};
+  saw_other_incarnation_ |= was_ever_accepted() && peer_epoch_ != remote.epoch;
   accepted_at_ = now;
   key_pair_created_ = key_pair_created;
   challenging_ = false;
   send_once_ = false;
-  const bool epoch_changed = peer_epoch_ != 0 && peer_epoch_ != remote.epoch;
-  const bool is_old_incarnation = epoch_changed && remote.epoch <= max_peer_epoch_;
-  saw_other_incarnation_ = saw_other_incarnation_ || epoch_changed;
   peer_epoch_ = remote.epoch;
   peer_has_ip_stack_ = (remote.features & wire::kNoIpStack) == 0;
   is_peer_metered_ = (remote.features & wire::kMetered) != 0;
-  max_peer_epoch_ = std::max(max_peer_epoch_, remote.epoch);
   we_accepted_peer_ = true;
   deadline_.reset();
   timeout_ = kInitialTimeout;
@@ -56,9 +62,7 @@ void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_p
   } else {
     retry_.stop();
   }
-  if (!is_old_incarnation) return;
-  ++own_epoch_;
-  challenge(now);
+  if (is_old_incarnation) challenge(now);
 }
 
 wire::Hello HelloExchange::next_hello(Instant now) {

@@ -3,12 +3,22 @@
 //
 //   hello.start(now);  // once the session is established
 //   if (hello.is_due(now)) send(hello.next_hello(now));
-//   hello.accept(now, remote, key_pair_created);  // once the peer's chain is admitted
+//   hello.accept(now, remote, key_pair_created, history);  // once the peer's chain is admitted
 #pragma once
 #include "base/retry.h"
 #include "proto/wire/hello.h"
 
 namespace ginnel::node {
+
+// The epochs of all sessions with a peer. A replaced incarnation may return in a later session.
+struct EpochHistory {
+  // Whether the peer's incarnation with this epoch may hold KCP streams that we have discarded.
+  bool may_be_replaced(std::uint64_t epoch) const {
+    return epoch != peer_last && epoch <= peer_max;
+  }
+
+  std::uint64_t own_max = 0, peer_last = 0, peer_max = 0;
+};
 
 class HelloExchange {
  public:
@@ -36,9 +46,9 @@ class HelloExchange {
     retry_.start(now);
   }
 
-  // Call for a KCP frame with other epochs than the current ones. A reply does not show which HELLO
-  // it answers, so it may have ended the announcement of an epoch that never arrived. Repeats the
-  // exchange, unless the last HELLO is so recent that the frame was probably sent before it.
+  // Call for a KCP frame whose epochs differ from the current ones. A reply does not show which
+  // HELLO it answers, so it may have ended the announcement of an epoch that never arrived. Repeats
+  // the exchange, unless the last HELLO is so recent that the frame was probably sent before it.
   void handle_epoch_mismatch(Instant now);
 
   // Sets the flag kMetered of the local HELLOs, and repeats the exchange if the peer has the old
@@ -51,8 +61,9 @@ class HelloExchange {
   Epoch classify(std::uint64_t epoch, Instant key_pair_created) const;
   // Requires an admitted certificate and a HELLO that is not stale. If an older incarnation returns
   // (e.g. after a clone was connected), bumps own_epoch() so that both sides reset their KCP
-  // streams.
-  void accept(Instant now, const wire::Hello& remote, Instant key_pair_created);
+  // streams. Updates `history`.
+  void accept(Instant now, const wire::Hello& remote, Instant key_pair_created,
+              EpochHistory& history);
 
   bool is_due(Instant now) const { return retry_.is_due(now); }
   // Returns true after several unanswered HELLOs, which may exceed the path MTU.
@@ -104,8 +115,7 @@ class HelloExchange {
 
   wire::Negotiated negotiated_;
   std::uint64_t own_epoch_;
-  std::uint64_t peer_epoch_ = 0;  // 0 before the first HELLO
-  std::uint64_t max_peer_epoch_ = 0;
+  std::uint64_t peer_epoch_ = 0;            // 0 before the first HELLO
   Instant accepted_at_, key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;

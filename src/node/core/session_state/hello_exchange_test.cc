@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+
 #include "base/rng.h"
 
 namespace ginnel::node {
@@ -19,8 +21,9 @@ wire::Hello hello_of(std::uint64_t epoch) {
 
 TEST(HelloExchange, OrdersIncarnationsByKeyPair) {
   HelloExchange exchange(1);
+  EpochHistory history;
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kFirst);
-  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys);
+  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys, history);
   EXPECT_EQ(exchange.classify(7, kFirstKeys + 1s), Epoch::kSame);
   EXPECT_EQ(exchange.classify(8, kFirstKeys + 1s), Epoch::kNewer);
   EXPECT_EQ(exchange.classify(6, kFirstKeys + 1s), Epoch::kNewer);
@@ -29,6 +32,7 @@ TEST(HelloExchange, OrdersIncarnationsByKeyPair) {
 TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
   Rng rng = Rng::from_seed(1);
   HelloExchange own(1), peer(2);
+  std::map<const HelloExchange*, EpochHistory> histories;
   Instant now = kFirstKeys;
   own.start(now);
   peer.start(now);
@@ -38,7 +42,7 @@ TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
       for (const auto& [from, to] : {std::pair(&own, &peer), std::pair(&peer, &own)}) {
         if (!from->is_due(now)) continue;
         const wire::Hello hello = from->next_hello(now);
-        if (!rng.chance(loss)) to->accept(now, hello, kFirstKeys);
+        if (!rng.chance(loss)) to->accept(now, hello, kFirstKeys, histories[to]);
       }
     }
   };
@@ -54,7 +58,8 @@ TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
 
 TEST(HelloExchange, HelloUnderOlderKeyPairIsStale) {
   HelloExchange exchange(1);
-  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s);
+  EpochHistory history;
+  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s, history);
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kStale);
   EXPECT_EQ(exchange.classify(9, kFirstKeys), Epoch::kStale);
 }
@@ -63,21 +68,58 @@ TEST(HelloExchange, HelloUnderOlderKeyPairIsStale) {
 // local epoch.
 TEST(HelloExchange, ReturningIncarnationBumpsLocalEpoch) {
   HelloExchange exchange(1);
-  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys);
-  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s);
+  EpochHistory history;
+  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys, history);
+  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s, history);
   EXPECT_EQ(exchange.own_epoch(), 1u);
-  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s);
+  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s, history);
   EXPECT_EQ(exchange.own_epoch(), 2u);
   EXPECT_TRUE(exchange.is_due(kFirstKeys + 2s)) << "the new epoch must be announced";
-  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s);
+  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s, history);
   EXPECT_EQ(exchange.own_epoch(), 2u);
+}
+
+// Each HELLO arrives in a session of its own.
+TEST(HelloExchange, OnlyReplacedIncarnationGetsUnusedLocalEpochInLaterSession) {
+  EpochHistory history;
+  const auto own_epoch_for = [&](std::uint64_t peer_epoch) {
+    HelloExchange exchange(1);
+    exchange.accept(kFirstKeys, hello_of(peer_epoch), kFirstKeys, history);
+    return exchange.own_epoch();
+  };
+  EXPECT_EQ(own_epoch_for(7), 1u);
+  EXPECT_EQ(own_epoch_for(7), 1u) << "suspended streams must resume";
+  EXPECT_EQ(own_epoch_for(8), 1u) << "early parcels are addressed to this epoch";
+  EXPECT_EQ(own_epoch_for(7), 2u);
+  EXPECT_EQ(own_epoch_for(9), 1u);
+  EXPECT_EQ(own_epoch_for(7), 3u);
+}
+
+// Each end has seen a clone of the other, whose epoch is far above any that the original reaches.
+TEST(HelloExchange, EpochsSettleAfterBothEndsWereCloned) {
+  HelloExchange a(100), b(200);
+  std::map<const HelloExchange*, EpochHistory> histories;
+  a.accept(kFirstKeys, hello_of(200), kFirstKeys, histories[&a]);
+  b.accept(kFirstKeys, hello_of(100), kFirstKeys, histories[&b]);
+  a.accept(kFirstKeys + 1s, hello_of(9000), kFirstKeys + 1s, histories[&a]);
+  b.accept(kFirstKeys + 1s, hello_of(8000), kFirstKeys + 1s, histories[&b]);
+  const Instant now = kFirstKeys + 2s;
+  for (int round = 0; round < 10; ++round) {
+    for (const auto& [from, to] : {std::pair(&a, &b), std::pair(&b, &a)}) {
+      if (from->is_due(now)) to->accept(now, from->next_hello(now), now, histories[to]);
+    }
+  }
+  EXPECT_FALSE(a.next_timeout() || b.next_timeout());
+  EXPECT_EQ(a.peer_epoch(), b.own_epoch());
+  EXPECT_EQ(b.peer_epoch(), a.own_epoch());
 }
 
 TEST(HelloExchange, ChallengeRetransmitsWithoutReset) {
   HelloExchange exchange(1);
+  EpochHistory history;
   wire::Hello response = hello_of(7);
   response.certificate_accepted = true;
-  exchange.accept(kFirstKeys, response, kFirstKeys);
+  exchange.accept(kFirstKeys, response, kFirstKeys, history);
   ASSERT_TRUE(exchange.is_complete());
   exchange.challenge(kFirstKeys);
   for (const Nanoseconds after : {0ms, 250ms, 750ms}) {
@@ -85,17 +127,18 @@ TEST(HelloExchange, ChallengeRetransmitsWithoutReset) {
     EXPECT_TRUE(exchange.next_hello(kFirstKeys + after).reply_requested);
     EXPECT_TRUE(exchange.is_complete());
   }
-  exchange.accept(kFirstKeys + 1s, response, kFirstKeys);
+  exchange.accept(kFirstKeys + 1s, response, kFirstKeys, history);
   EXPECT_FALSE(exchange.is_due(kFirstKeys + 9s));
 }
 
 TEST(HelloExchange, PersistentEpochMismatchRepeatsTheExchange) {
   HelloExchange exchange(1);
+  EpochHistory history;
   exchange.handle_epoch_mismatch(kFirstKeys);
   EXPECT_FALSE(exchange.next_timeout()) << "the peer is not accepted";
   wire::Hello response = hello_of(7);
   response.certificate_accepted = true;
-  exchange.accept(kFirstKeys, response, kFirstKeys);
+  exchange.accept(kFirstKeys, response, kFirstKeys, history);
   exchange.handle_epoch_mismatch(kFirstKeys + 500ms);
   EXPECT_FALSE(exchange.next_timeout()) << "the frame may be older than the HELLO";
 
@@ -110,7 +153,8 @@ TEST(HelloExchange, PersistentEpochMismatchRepeatsTheExchange) {
 // Packets may be reordered.
 TEST(HelloExchange, EpochMustIncreaseWithinKeyPair) {
   HelloExchange exchange(1);
-  exchange.accept(kFirstKeys, hello_of(8), kFirstKeys);
+  EpochHistory history;
+  exchange.accept(kFirstKeys, hello_of(8), kFirstKeys, history);
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kStale);
   EXPECT_EQ(exchange.classify(9, kFirstKeys), Epoch::kNewer);
 }

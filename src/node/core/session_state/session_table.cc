@@ -59,6 +59,7 @@ Session& SessionTable::add(wireguard::PeerHandle handle, const crypto::SessionPu
 
 void SessionTable::forget(const Id& id) {
   losses_.erase(id);
+  epoch_histories_.erase(id);
   ++forgotten_;
 }
 

@@ -91,6 +91,7 @@ class SessionTable {
   // Drops what outlives the peer's sessions. If the peer returns, it sees a new epoch and discards
   // its half of the KCP streams as well.
   void forget(const Id& id);
+  EpochHistory& epoch_history(const Id& id) { return epoch_histories_[id]; }
   // Retires the session. From then on it cannot be found, has no keys and is not ready, and
   // attempts to index it, schedule it or send on it have no effect.
   void close(Session& session);
@@ -228,6 +229,7 @@ class SessionTable {
   DeadlineQueue<wireguard::PeerHandle> deadlines_;
   std::shared_ptr<dataplane::ActivePeers> active_ = std::make_shared<dataplane::ActivePeers>();
   std::map<Id, Losses> losses_;
+  std::map<Id, EpochHistory> epoch_histories_;
   std::uint64_t dropped_frames_ = 0;
 };
 

@@ -35,7 +35,8 @@ TEST(SessionTable, ReportsEachActiveSessionOnceAndNoOther) {
 TEST(SessionTable, ClosedSessionIsInert) {
   SessionTable table(1);
   Session& closed = table.add(wireguard::PeerHandle(1), {});
-  closed.hello.accept({}, {.epoch = 7}, {});
+  EpochHistory history;
+  closed.hello.accept({}, {.epoch = 7}, {}, history);
   table.bind(closed, Id());
   table.close(closed);
   Session& successor = table.add(wireguard::PeerHandle(2), {});

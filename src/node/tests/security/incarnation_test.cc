@@ -254,35 +254,75 @@ TEST_F(IncarnationTest, OriginalRecoversAfterCloneStops) {
   EXPECT_TRUE(exchange_messages(*first, "after"));
 }
 
+// GOODBYE closes the session, so the original returns in a new one. In the last round, its own
+// session has been closed too, before the clone arrives.
+TEST_F(IncarnationTest, OriginalRecoversAfterCloneLeaves) {
+  const auto first = start_alice(at_);
+  ASSERT_TRUE(wire_.run(2s, [&] { return online(*first) && sees_online(*hub_, "alice"); }));
+  EXPECT_TRUE(exchange_messages(*first, "before"));
+  const auto replace_and_leave = [&] {
+    const auto other = start_alice(next_endpoint());
+    ASSERT_TRUE(wire_.run(60s, [&] { return online(*other); }));
+    other->node->leave(wire_.now());
+    ASSERT_TRUE(wire_.run(2s, [&] { return !hub_->node->sessions().find(alice_identity_.id()); }));
+    other->host->down = true;
+  };
+  for (int clones = 1; clones <= 3; ++clones) {
+    first->host->down = true;
+    if (clones == 3) {
+      hub_->node->set_allowed(wire_.now(), std::vector<Id>{});
+      hub_->node->set_allowed(wire_.now(), std::nullopt);
+    }
+    for (int i = 0; i < clones; ++i) replace_and_leave();
+    first->host->down = false;
+    run_for(60s);
+    EXPECT_TRUE(exchange_messages(*first, "after " + std::to_string(clones))) << clones;
+  }
+}
+
 // On a slow link, HELLOs cross, and a reply does not show which one it answers. Whichever of them
 // are lost, both sides must agree on the epochs without waiting for a rekey.
 TEST_F(IncarnationTest, OriginalRecoversAfterCloneOnSlowLossyLink) {
   Rng rng = Rng::from_seed(1);
   const auto first = start_alice(at_);
   ASSERT_TRUE(wire_.run(2s, [&] { return online(*first); }));
-  for (int round = 0; round < 200; ++round) {
+  const auto at_hub = [&] { return hub_->node->sessions().find(alice_identity_.id()); };
+  const auto at_alice = [&] { return first->node->sessions().find(identity_.id()); };
+  const auto is_back = [&] {
+    return at_hub() && at_alice() && at_hub()->hello.peer_epoch() == at_alice()->hello.own_epoch();
+  };
+  const auto has_silent_mismatch = [&] {
+    return is_back() && at_hub()->hello.own_epoch() != at_alice()->hello.peer_epoch() &&
+           !at_hub()->hello.next_timeout() && !at_alice()->hello.next_timeout();
+  };
+  int lost_announcements = 0;
+  for (int round = 0; round < 250; ++round) {
     first->host->down = true;
     const Endpoint elsewhere = next_endpoint();
     const auto copy = start_alice(elsewhere);
     ASSERT_TRUE(wire_.run(60s, [&] { return online(*copy); }));
+    if (rng.chance(0.2)) {
+      copy->node->leave(wire_.now());
+      run_for(100ms);
+    }
     wire_.remove(elsewhere.address);
     first->host->down = false;
 
     const Nanoseconds delay = rng.between(150ms, 400ms);  // HELLO repeats within an RTT
     wire_.extra_delay = [delay](const Endpoint&, const Endpoint&) { return delay; };
     wire_.drop = [&](const Endpoint&, const Endpoint&) { return rng.chance(0.5); };
-    const auto is_back = [&] {
-      const Session* at_hub = hub_->node->sessions().find(alice_identity_.id());
-      const Session* at_alice = first->node->sessions().find(identity_.id());
-      return at_hub && at_alice && at_hub->hello.peer_epoch() == at_alice->hello.own_epoch();
-    };
     ASSERT_TRUE(wire_.run(300s, is_back));
     run_for(rng.between(0ms, 500ms));
     wire_.extra_delay = nullptr;
     wire_.drop = nullptr;
+    if (has_silent_mismatch()) {
+      run_for(delay);  // the announcement may still be in flight
+      lost_announcements += has_silent_mismatch();
+    }
     run_for(5s);
     EXPECT_TRUE(exchange_messages(*first, "round " + std::to_string(round))) << round;
   }
+  EXPECT_GT(lost_announcements, 0) << "the test no longer provokes the fault";
 }
 
 TEST_F(IncarnationTest, RestartAtNewAddressIsNotADuplicate) {
