@@ -121,7 +121,7 @@ class ComponentTest : public ::testing::Test {
     Session& session = sessions.add(wireguard::PeerHandle(++handles), record.session_key);
     sessions.bind(session, record.id);
     session.has_key_pair = true;
-    session.hello.accept(now, {.epoch = 7}, now, sessions.epoch_history(record.id));
+    session.hello.accept(now, {.epoch = 7}, now);
     return session;
   }
   // The next event of this type; others before it are dropped.

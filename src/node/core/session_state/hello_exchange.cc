@@ -36,21 +36,20 @@ HelloExchange::Epoch HelloExchange::classify(std::uint64_t epoch, Instant key_pa
 }
 
 void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_pair_created,
-                           EpochHistory& history) {
+                           const EpochHistory& earlier) {
+  const EpochHistory history = extend(earlier);
   // A key pair belongs to one incarnation, so a change within it is the peer's own bump. Answering
   // that with another one could go on forever.
   const bool is_same_incarnation = was_ever_accepted() && key_pair_created == key_pair_created_;
   const bool is_old_incarnation = !is_same_incarnation && history.may_be_replaced(remote.epoch);
   if (is_old_incarnation) own_epoch_ = std::max(own_epoch_, history.own_max) + 1;
-  history = {.own_max = std::max(history.own_max, own_epoch_),
-             .peer_last = remote.epoch,
-             .peer_max = std::max(history.peer_max, remote.epoch)};
   saw_other_incarnation_ |= was_ever_accepted() && peer_epoch_ != remote.epoch;
   accepted_at_ = now;
   key_pair_created_ = key_pair_created;
   challenging_ = false;
   send_once_ = false;
   peer_epoch_ = remote.epoch;
+  max_peer_epoch_ = std::max(max_peer_epoch_, remote.epoch);
   peer_has_ip_stack_ = (remote.features & wire::kNoIpStack) == 0;
   is_peer_metered_ = (remote.features & wire::kMetered) != 0;
   we_accepted_peer_ = true;
@@ -63,6 +62,13 @@ void HelloExchange::accept(Instant now, const wire::Hello& remote, Instant key_p
     retry_.stop();
   }
   if (is_old_incarnation) challenge(now);
+}
+
+EpochHistory HelloExchange::extend(const EpochHistory& earlier) const {
+  if (!was_ever_accepted()) return earlier;
+  return {.own_max = std::max(earlier.own_max, own_epoch_),
+          .peer_last = peer_epoch_,
+          .peer_max = std::max(earlier.peer_max, max_peer_epoch_)};
 }
 
 wire::Hello HelloExchange::next_hello(Instant now) {

@@ -3,14 +3,14 @@
 //
 //   hello.start(now);  // once the session is established
 //   if (hello.is_due(now)) send(hello.next_hello(now));
-//   hello.accept(now, remote, key_pair_created, history);  // once the peer's chain is admitted
+//   hello.accept(now, remote, key_pair_created, earlier);  // once the peer's chain is admitted
 #pragma once
 #include "base/retry.h"
 #include "proto/wire/hello.h"
 
 namespace ginnel::node {
 
-// The epochs of all sessions with a peer. A replaced incarnation may return in a later session.
+// The epochs of past sessions with a peer. A replaced incarnation may return in a later session.
 struct EpochHistory {
   // Whether the peer's incarnation with this epoch may hold KCP streams that we have discarded.
   bool may_be_replaced(std::uint64_t epoch) const {
@@ -61,9 +61,11 @@ class HelloExchange {
   Epoch classify(std::uint64_t epoch, Instant key_pair_created) const;
   // Requires an admitted certificate and a HELLO that is not stale. If an older incarnation returns
   // (e.g. after a clone was connected), bumps own_epoch() so that both sides reset their KCP
-  // streams. Updates `history`.
+  // streams.
   void accept(Instant now, const wire::Hello& remote, Instant key_pair_created,
-              EpochHistory& history);
+              const EpochHistory& earlier = {});
+  // Returns `earlier` with the epochs of this session added.
+  EpochHistory extend(const EpochHistory& earlier) const;
 
   bool is_due(Instant now) const { return retry_.is_due(now); }
   // Returns true after several unanswered HELLOs, which may exceed the path MTU.
@@ -115,7 +117,8 @@ class HelloExchange {
 
   wire::Negotiated negotiated_;
   std::uint64_t own_epoch_;
-  std::uint64_t peer_epoch_ = 0;            // 0 before the first HELLO
+  std::uint64_t peer_epoch_ = 0;  // 0 before the first HELLO
+  std::uint64_t max_peer_epoch_ = 0;
   Instant accepted_at_, key_pair_created_;  // for the last accepted HELLO
   bool saw_other_incarnation_ = false;
   bool peer_has_ip_stack_ = true;

@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <map>
-
 #include "base/rng.h"
 
 namespace ginnel::node {
@@ -21,9 +19,8 @@ wire::Hello hello_of(std::uint64_t epoch) {
 
 TEST(HelloExchange, OrdersIncarnationsByKeyPair) {
   HelloExchange exchange(1);
-  EpochHistory history;
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kFirst);
-  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys, history);
+  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys);
   EXPECT_EQ(exchange.classify(7, kFirstKeys + 1s), Epoch::kSame);
   EXPECT_EQ(exchange.classify(8, kFirstKeys + 1s), Epoch::kNewer);
   EXPECT_EQ(exchange.classify(6, kFirstKeys + 1s), Epoch::kNewer);
@@ -32,7 +29,6 @@ TEST(HelloExchange, OrdersIncarnationsByKeyPair) {
 TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
   Rng rng = Rng::from_seed(1);
   HelloExchange own(1), peer(2);
-  std::map<const HelloExchange*, EpochHistory> histories;
   Instant now = kFirstKeys;
   own.start(now);
   peer.start(now);
@@ -42,7 +38,7 @@ TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
       for (const auto& [from, to] : {std::pair(&own, &peer), std::pair(&peer, &own)}) {
         if (!from->is_due(now)) continue;
         const wire::Hello hello = from->next_hello(now);
-        if (!rng.chance(loss)) to->accept(now, hello, kFirstKeys, histories[to]);
+        if (!rng.chance(loss)) to->accept(now, hello, kFirstKeys);
       }
     }
   };
@@ -58,8 +54,7 @@ TEST(HelloExchange, PeerLearnsTheLastMeteredFlagDespiteLoss) {
 
 TEST(HelloExchange, HelloUnderOlderKeyPairIsStale) {
   HelloExchange exchange(1);
-  EpochHistory history;
-  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s, history);
+  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s);
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kStale);
   EXPECT_EQ(exchange.classify(9, kFirstKeys), Epoch::kStale);
 }
@@ -68,14 +63,13 @@ TEST(HelloExchange, HelloUnderOlderKeyPairIsStale) {
 // local epoch.
 TEST(HelloExchange, ReturningIncarnationBumpsLocalEpoch) {
   HelloExchange exchange(1);
-  EpochHistory history;
-  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys, history);
-  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s, history);
+  exchange.accept(kFirstKeys, hello_of(7), kFirstKeys);
+  exchange.accept(kFirstKeys + 1s, hello_of(8), kFirstKeys + 1s);
   EXPECT_EQ(exchange.own_epoch(), 1u);
-  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s, history);
+  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s);
   EXPECT_EQ(exchange.own_epoch(), 2u);
   EXPECT_TRUE(exchange.is_due(kFirstKeys + 2s)) << "the new epoch must be announced";
-  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s, history);
+  exchange.accept(kFirstKeys + 2s, hello_of(7), kFirstKeys + 2s);
   EXPECT_EQ(exchange.own_epoch(), 2u);
 }
 
@@ -85,6 +79,7 @@ TEST(HelloExchange, OnlyReplacedIncarnationGetsUnusedLocalEpochInLaterSession) {
   const auto own_epoch_for = [&](std::uint64_t peer_epoch) {
     HelloExchange exchange(1);
     exchange.accept(kFirstKeys, hello_of(peer_epoch), kFirstKeys, history);
+    history = exchange.extend(history);
     return exchange.own_epoch();
   };
   EXPECT_EQ(own_epoch_for(7), 1u);
@@ -98,15 +93,14 @@ TEST(HelloExchange, OnlyReplacedIncarnationGetsUnusedLocalEpochInLaterSession) {
 // Each end has seen a clone of the other, whose epoch is far above any that the original reaches.
 TEST(HelloExchange, EpochsSettleAfterBothEndsWereCloned) {
   HelloExchange a(100), b(200);
-  std::map<const HelloExchange*, EpochHistory> histories;
-  a.accept(kFirstKeys, hello_of(200), kFirstKeys, histories[&a]);
-  b.accept(kFirstKeys, hello_of(100), kFirstKeys, histories[&b]);
-  a.accept(kFirstKeys + 1s, hello_of(9000), kFirstKeys + 1s, histories[&a]);
-  b.accept(kFirstKeys + 1s, hello_of(8000), kFirstKeys + 1s, histories[&b]);
+  a.accept(kFirstKeys, hello_of(200), kFirstKeys);
+  b.accept(kFirstKeys, hello_of(100), kFirstKeys);
+  a.accept(kFirstKeys + 1s, hello_of(9000), kFirstKeys + 1s);
+  b.accept(kFirstKeys + 1s, hello_of(8000), kFirstKeys + 1s);
   const Instant now = kFirstKeys + 2s;
   for (int round = 0; round < 10; ++round) {
     for (const auto& [from, to] : {std::pair(&a, &b), std::pair(&b, &a)}) {
-      if (from->is_due(now)) to->accept(now, from->next_hello(now), now, histories[to]);
+      if (from->is_due(now)) to->accept(now, from->next_hello(now), now);
     }
   }
   EXPECT_FALSE(a.next_timeout() || b.next_timeout());
@@ -116,10 +110,9 @@ TEST(HelloExchange, EpochsSettleAfterBothEndsWereCloned) {
 
 TEST(HelloExchange, ChallengeRetransmitsWithoutReset) {
   HelloExchange exchange(1);
-  EpochHistory history;
   wire::Hello response = hello_of(7);
   response.certificate_accepted = true;
-  exchange.accept(kFirstKeys, response, kFirstKeys, history);
+  exchange.accept(kFirstKeys, response, kFirstKeys);
   ASSERT_TRUE(exchange.is_complete());
   exchange.challenge(kFirstKeys);
   for (const Nanoseconds after : {0ms, 250ms, 750ms}) {
@@ -127,18 +120,17 @@ TEST(HelloExchange, ChallengeRetransmitsWithoutReset) {
     EXPECT_TRUE(exchange.next_hello(kFirstKeys + after).reply_requested);
     EXPECT_TRUE(exchange.is_complete());
   }
-  exchange.accept(kFirstKeys + 1s, response, kFirstKeys, history);
+  exchange.accept(kFirstKeys + 1s, response, kFirstKeys);
   EXPECT_FALSE(exchange.is_due(kFirstKeys + 9s));
 }
 
 TEST(HelloExchange, PersistentEpochMismatchRepeatsTheExchange) {
   HelloExchange exchange(1);
-  EpochHistory history;
   exchange.handle_epoch_mismatch(kFirstKeys);
   EXPECT_FALSE(exchange.next_timeout()) << "the peer is not accepted";
   wire::Hello response = hello_of(7);
   response.certificate_accepted = true;
-  exchange.accept(kFirstKeys, response, kFirstKeys, history);
+  exchange.accept(kFirstKeys, response, kFirstKeys);
   exchange.handle_epoch_mismatch(kFirstKeys + 500ms);
   EXPECT_FALSE(exchange.next_timeout()) << "the frame may be older than the HELLO";
 
@@ -153,8 +145,7 @@ TEST(HelloExchange, PersistentEpochMismatchRepeatsTheExchange) {
 // Packets may be reordered.
 TEST(HelloExchange, EpochMustIncreaseWithinKeyPair) {
   HelloExchange exchange(1);
-  EpochHistory history;
-  exchange.accept(kFirstKeys, hello_of(8), kFirstKeys, history);
+  exchange.accept(kFirstKeys, hello_of(8), kFirstKeys);
   EXPECT_EQ(exchange.classify(7, kFirstKeys), Epoch::kStale);
   EXPECT_EQ(exchange.classify(9, kFirstKeys), Epoch::kNewer);
 }

@@ -63,12 +63,19 @@ void SessionTable::forget(const Id& id) {
   ++forgotten_;
 }
 
+EpochHistory SessionTable::epoch_history(const Id& id) const {
+  const auto it = epoch_histories_.find(id);
+  return it == epoch_histories_.end() ? EpochHistory{} : it->second;
+}
+
 void SessionTable::close(Session& session) {
   if (std::exchange(session.is_closed, true)) return;
   session.has_key_pair = false;
   session.key_pairs.clear();
   retire(std::move(session.path.agent));
   retire(std::move(session.repair));
+  if (session.id && session.hello.was_ever_accepted())
+    epoch_histories_[*session.id] = session.hello.extend(epoch_history(*session.id));
 
   const wireguard::PeerHandle handle = session.handle;
   if (is_bound(session)) by_id_.erase(*session.id);

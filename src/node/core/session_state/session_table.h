@@ -91,7 +91,8 @@ class SessionTable {
   // Drops what outlives the peer's sessions. If the peer returns, it sees a new epoch and discards
   // its half of the KCP streams as well.
   void forget(const Id& id);
-  EpochHistory& epoch_history(const Id& id) { return epoch_histories_[id]; }
+  // Covers the peer's closed sessions.
+  EpochHistory epoch_history(const Id& id) const;
   // Retires the session. From then on it cannot be found, has no keys and is not ready, and
   // attempts to index it, schedule it or send on it have no effect.
   void close(Session& session);

@@ -35,8 +35,7 @@ TEST(SessionTable, ReportsEachActiveSessionOnceAndNoOther) {
 TEST(SessionTable, ClosedSessionIsInert) {
   SessionTable table(1);
   Session& closed = table.add(wireguard::PeerHandle(1), {});
-  EpochHistory history;
-  closed.hello.accept({}, {.epoch = 7}, {}, history);
+  closed.hello.accept({}, {.epoch = 7}, {});
   table.bind(closed, Id());
   table.close(closed);
   Session& successor = table.add(wireguard::PeerHandle(2), {});
