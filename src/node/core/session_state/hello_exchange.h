@@ -110,9 +110,11 @@ class HelloExchange {
   std::optional<Instant> next_timeout() const;
 
  private:
-  static constexpr Nanoseconds kInitialTimeout = 3s;
-  static constexpr Nanoseconds kTimeoutMax = 48s;
-  static constexpr Nanoseconds kRejectionRetry = 2s;
+  using Seconds = std::chrono::duration<int>;  // four bytes, since a hub has many sessions
+
+  static constexpr Seconds kInitialTimeout = 3s;
+  static constexpr Seconds kTimeoutMax = 48s;
+  static constexpr Seconds kRejectionRetry = 2s;
   static constexpr Nanoseconds kMismatchGracePeriod = 1s;
 
   wire::Negotiated negotiated_;
@@ -129,7 +131,7 @@ class HelloExchange {
   bool peer_accepted_us_ = false;
   bool we_accepted_peer_ = false;
   RetrySchedule retry_{{.initial_delay = 250ms, .max_delay = 1s}};
-  Nanoseconds timeout_ = kInitialTimeout;
+  Seconds timeout_ = kInitialTimeout;
   int sent_ = 0;                     // since start()
   std::optional<Instant> deadline_;  // for the peer's HELLO
 };

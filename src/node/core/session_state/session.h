@@ -257,9 +257,11 @@ struct Session {
 
   const wireguard::PeerHandle handle;
   crypto::SessionPublic key;  // changes when the other node rotates it
+  std::optional<Id> id;       // set if the peer is in the directory
+  // If the peer opened the session, the IPv4 address or IPv6 /48 of its first handshake.
+  std::optional<Address> origin;
   // Time of the last key rotation.
   Instant key_changed{std::numeric_limits<std::int64_t>::min()};
-  std::optional<Id> id;                       // set if the peer is in the directory
   std::unique_ptr<WgClientConfig> wg_client;  // set for WireGuard clients
 
   // Each of these members is owned by one component. Other components use the accessors above.
@@ -292,8 +294,6 @@ struct Session {
   bool for_gossip = false;               // opened for gossip, and not used otherwise
   bool wanted = false;                   // used for more than gossip
   bool had_slow_handshake = false;       // implies a high RTT until that is measured
-  // If the peer opened the session, the IPv4 address or IPv6 /48 of its first handshake.
-  std::optional<Address> origin;
 
   // --- Activity
   std::optional<Instant> last_used;                  // excluding gossip
