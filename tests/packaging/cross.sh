@@ -4,8 +4,9 @@
 set -euo pipefail
 
 ./dev deps libgmock-dev python3-pytest
-GINNEL_CMAKE_ARGS+=" -DGINNEL_BUILD_TESTS=ON" ./dev build distro ginnel libginnel "${@:-unit_tests}" -k 0 2>&1 |
-  tee build/compiler.log
+mkdir -p build
+GINNEL_CMAKE_ARGS+=" -DGINNEL_BUILD_TESTS=ON" ./dev build distro ginnel libginnel libginnel_memberlist \
+  "${@:-unit_tests}" -k 0 2>&1 | tee build/compiler.log
 # With -Werror, ccache would not supply the packages' objects. It does repeat their warnings.
 if grep -a ': warning: .*\[-W' build/compiler.log; then echo "FAILED: the compiler warns" && exit 1; fi
 
