@@ -17,5 +17,6 @@ fi
 # It also lacks SO_ATTACH_REUSEPORT_CBPF.
 export GTEST_FILTER='-*.CountsReceiveBufferDrops*:UdpSocket.CountsDropsOfAllQueues'
 GTEST_FILTER+=':SocketConnectionTest.DetectsDeadClients*:UdpSocket.QueuesLoseNothing*'
-# The two long simulations are too slow under emulation.
+# The full sweeps and the two long simulations are too slow under emulation.
+export GINNEL_QUICK_SWEEPS=1
 tools/run-tests build/distro -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"
