@@ -19,4 +19,6 @@ export GTEST_FILTER='-*.CountsReceiveBufferDrops*:UdpSocket.CountsDropsOfAllQueu
 GTEST_FILTER+=':SocketConnectionTest.DetectsDeadClients*:UdpSocket.QueuesLoseNothing*'
 # The full sweeps and the two long simulations are too slow under emulation.
 export GINNEL_QUICK_SWEEPS=1
-tools/run-tests build/distro -L '^unit$' -E '^sim_(links|nodes)_' -R "^($(IFS='|' && echo "${*:-.*}"))$"
+# Emulated tests are CPU-bound, so each gets a core. A unit test takes two slots.
+tools/run-tests build/distro -j"$((2 * $(nproc)))" -L '^unit$' -E '^sim_(links|nodes)_' \
+  -R "^($(IFS='|' && echo "${*:-.*}"))$"
