@@ -20,7 +20,7 @@ if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)
   set(CMAKE_LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 endif()
 
-project(ginnel VERSION 0.5.0 LANGUAGES C CXX
+project(ginnel VERSION 0.6.0 LANGUAGES C CXX
   DESCRIPTION "Mesh VPN and peer-to-peer messaging library")
 
 include(CMakeDependentOption)

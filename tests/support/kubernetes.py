@@ -32,7 +32,7 @@ def image_config():
 
 def write_images(ginnel, archive):
     """Writes Ginnel's image, and stand-ins with the same files for the other two, as `docker save` would."""
-    images = {"registry.example.org/ginnel:0.5": image_config(),
+    images = {"registry.example.org/ginnel:0.6": image_config(),
               "registry.example.org/pause:1": {"Entrypoint": ["/bin/tini", "--", "/bin/sleep", "inf"]},
               "docker.io/library/nginx:alpine": {"Entrypoint": ["/bin/tini", "--", "/bin/httpd", "-f", "-h", "/srv"]}}
     with tempfile.TemporaryDirectory() as temporary, tarfile.open(archive, "w") as tar:

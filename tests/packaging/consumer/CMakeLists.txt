@@ -17,7 +17,7 @@ elseif(METHOD STREQUAL "FetchContent")
   FetchContent_Declare(ginnel SOURCE_DIR ${source})
   FetchContent_MakeAvailable(ginnel)
 else()
-  find_package(ginnel 0.5 REQUIRED COMPONENTS ${LIBRARY})
+  find_package(ginnel 0.6 REQUIRED COMPONENTS ${LIBRARY})
 endif()
 
 get_directory_property(options COMPILE_OPTIONS)
