@@ -67,21 +67,6 @@ TEST_P(DurableAttempt, SlowTransferIsSentOnce) {
   EXPECT_LT(sent_bytes_, kBytes * 3 / 2);
 }
 
-// A program on a node of 0.4 can handle the requests of all channels, including this one.
-TEST_P(DurableAttempt, SearchSkipsAConsumerOf04) {
-  send(16);
-  ASSERT_TRUE(wait_for_result(5s));
-  result_.reset();
-  node::Node& bob = *network_.node(bob_);
-  bob.receiver().subscribe(node::kJobSearchChannel,
-                           node::KcpStreamKind::kRequests);  // never replies
-  network_.node(alice_)->sessions().find(bob.self().id)->hello.set_negotiated({.version = 5});
-  send(16, {.may_be_held = true});
-  ASSERT_TRUE(wait_for_result(1s));
-  EXPECT_FALSE(result_->error);
-  EXPECT_EQ(received_, 2u);
-}
-
 TEST_P(DurableAttempt, EndsWithoutProgress) {
   network_.host(bob_).on_event([](Instant, const node::Event&) {});
   send(1'000'000);

@@ -10,8 +10,9 @@
 namespace ginnel::node {
 namespace {
 
-constexpr std::uint8_t kVersionOf03 = 4;
+// The highest protocol version of each release. Its lowest is one less.
 constexpr std::uint8_t kVersionOf04 = 5;
+constexpr std::uint8_t kVersionOf05 = 6;
 
 class MixedReleases : public AdministeredNetwork {
  protected:
@@ -35,7 +36,7 @@ class MixedReleases : public AdministeredNetwork {
   }
   void send_hello(Impostor& from, const LocalIdentity& identity, std::uint8_t version) {
     wire::Hello hello;
-    hello.version_min = kVersionOf03;  // as both 0.3 and 0.4 send it
+    hello.version_min = static_cast<std::uint8_t>(version - 1);
     hello.version_max = version;
     hello.certificate_accepted = true;
     hello.epoch = static_cast<std::uint64_t>(wall().ns);
@@ -54,12 +55,11 @@ class MixedReleases : public AdministeredNetwork {
     node.on_frame = nullptr;
     return has_response;
   }
-  bool has_warned_of_an_old_release(const std::string& start,
-                                    const std::string& release = "0.4") const {
+  bool has_warned_of_an_old_release(const std::string& start) const {
     return std::ranges::any_of(hub_->events, [&](const Event& event) {
       const auto* notice = std::get_if<Notice>(&event);
       return notice && notice->text.starts_with(start) &&
-             notice->text.ends_with("is older than " + release);
+             notice->text.ends_with("is older than 0.5");
     });
   }
   LocalIdentity enroll_without_starting(const std::string& token) {
@@ -168,38 +168,42 @@ TEST_F(MixedReleases, DnsWildcardsNeedTheLevel) {
 
 TEST_F(MixedReleases, OldNodeIsRefusedAndReturnsByUpgrading) {
   const LocalIdentity identity = enroll_without_starting(invite());
-  const auto node = connect(identity, kVersionOf03);
+  const auto node = connect(identity, kVersionOf04);
   EXPECT_THAT(node->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
   EXPECT_FALSE(is_accepted(*node));
   // Anyone could have sent this certificate.
   EXPECT_TRUE(has_warned_of_an_old_release("refused a node that claims to be"));
-  send_hello(*node, identity, wire::kWireVersion);
+  send_hello(*node, identity, kVersionOf05);
   EXPECT_TRUE(is_accepted(*node));
   // A rollback must not inherit the session.
-  send_hello(*node, identity, kVersionOf03);
+  send_hello(*node, identity, kVersionOf04);
   EXPECT_FALSE(is_accepted(*node));
 }
 
-// Release 0.4 cannot read a service, and would deny all traffic.
-TEST_F(MixedReleases, ServicesNeedTheLevelThatExcludesRelease04) {
-  const LocalIdentity identity = enroll_without_starting(invite());
-  const auto node = connect(identity, kVersionOf04);
+TEST_F(MixedReleases, ServicesNeedTheLevel) {
+  const auto node = connect(enroll_without_starting(invite()), kVersionOf05);
   ASSERT_TRUE(at("admin").admin_signer().sign(now(), records::NetworkLevel{2}));
   wait(3s);
   const records::Policy policy{.dns = {.aliases = {{"api", "role=api"}}}};
   for (const auto confirm_timeout : {0s, 60s})
     EXPECT_EQ(admin().apply_policy(now(), policy, confirm_timeout).error().code, Errc::kVersion);
-  ASSERT_TRUE(is_accepted(*node));
 
   ASSERT_TRUE(admin().raise_level(now()));
   wait(3s);
-  EXPECT_FALSE(is_accepted(*node));
   EXPECT_TRUE(admin().apply_policy(now(), policy, 0s));
-  const auto again = connect(identity, kVersionOf04);
-  EXPECT_THAT(again->rejections(), ::testing::Contains(wire::RejectCode::kVersion));
-  EXPECT_TRUE(has_warned_of_an_old_release("refused", "0.5"));
-  send_hello(*again, identity, wire::kWireVersion);
-  EXPECT_TRUE(is_accepted(*again));
+  EXPECT_TRUE(is_accepted(*node)) << "the previous release knows this level";
+}
+
+// Every release that can connect knows the newest level, so the session's version is forged.
+TEST_F(MixedReleases, RaiseEndsTheSessionOfANodeThatIsTooOld) {
+  const LocalIdentity identity = enroll_without_starting(invite());
+  const auto node = connect(identity, kVersionOf05);
+  ASSERT_TRUE(is_accepted(*node));
+  const Id id = records::parse_certificate(identity.chain).value().id();
+  at("hub").sessions().find(id)->hello.set_negotiated({.version = kVersionOf04});
+  ASSERT_TRUE(admin().raise_level(now()));
+  wait(3s);
+  EXPECT_FALSE(is_accepted(*node));
 }
 
 TEST_F(MixedReleases, ServiceKeepsTheLevelWhenTheKeyThatRaisedItIsRemoved) {
@@ -213,7 +217,7 @@ TEST_F(MixedReleases, ServiceKeepsTheLevelWhenTheKeyThatRaisedItIsRemoved) {
   EXPECT_EQ(at("hub").authority().level(), 3u);
 }
 
-// Both 0.3 and 0.4 write JOIN in version 4, so only the HELLO before it tells them apart.
+// A node writes JOIN in its lowest version, so only the HELLO before it shows that it is supported.
 TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
   const wire::Token token = *wire::parse_token(invite({.uses = 2}));
   const auto join_as = [&](const char* name, std::uint8_t version) {
@@ -222,20 +226,19 @@ TEST_F(MixedReleases, OldJoinerIsRefusedWithoutSpendingItsToken) {
         *records::parse_records(token.records).back(), token.secret, identity.identity, name));
     const auto joiner = start_impostor(identity, *hub_, next_endpoint());
     wire::Hello hello;
-    hello.version_min = kVersionOf03;
+    hello.version_min = static_cast<std::uint8_t>(version - 1);
     hello.version_max = version;
     joiner->send(hello);
-    joiner->send(wire::Join{token.records, enrollment, kVersionOf03});
+    joiner->send(wire::Join{token.records, enrollment, hello.version_min});
     wait(2s);
     return joiner->rejections();
   };
-  EXPECT_THAT(join_as("old", kVersionOf03), ::testing::ElementsAre(wire::RejectCode::kVersion));
+  EXPECT_THAT(join_as("old", kVersionOf04), ::testing::ElementsAre(wire::RejectCode::kVersion));
   EXPECT_TRUE(has_warned_of_an_old_release("refused to enroll"));
   const std::size_t members = at("hub").registry().members().size();
-  EXPECT_THAT(join_as("previous", kVersionOf04), ::testing::IsEmpty());
+  EXPECT_THAT(join_as("previous", kVersionOf05), ::testing::IsEmpty());
   raise_level();
-  EXPECT_THAT(join_as("late", kVersionOf04), ::testing::ElementsAre(wire::RejectCode::kVersion));
-  EXPECT_THAT(join_as("new", wire::kWireVersion), ::testing::IsEmpty());
+  EXPECT_THAT(join_as("late", kVersionOf05), ::testing::IsEmpty());
   EXPECT_EQ(at("hub").registry().members().size(), members + 2);
 }
 

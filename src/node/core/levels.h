@@ -19,7 +19,7 @@ struct LevelRequirement {
 
 // `level` must be from kBaseLevel to kNewestLevel.
 constexpr LevelRequirement requirement_of(records::Level level) {
-  constexpr std::array kRequirements = {LevelRequirement{{0, 4}, 5}, LevelRequirement{{0, 4}, 5},
+  constexpr std::array kRequirements = {LevelRequirement{{0, 5}, 6}, LevelRequirement{{0, 5}, 6},
                                         LevelRequirement{{0, 5}, 6}};
   static_assert(kRequirements.size() == records::kNewestLevel - records::kBaseLevel + 1);
   return kRequirements.at(level - records::kBaseLevel);

@@ -275,14 +275,6 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& p
     if (sent) erase(parcel);
     return sent;
   }
-  // Compatibility with 0.4: it would pass the request to a program that handles all channels.
-  if (parcel.is_job_search()) {
-    if (!session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
-    if (session->hello.negotiated().version < wire::kJobSearchVersion) {
-      handle_search_result(parcel, ConstBytes());
-      return {};
-    }
-  }
   wire::ParcelHeader header{.is_transient = parcel.is_transient(),
                             .durable = parcel.durable,
                             .has_headers = !parcel.headers.empty()};

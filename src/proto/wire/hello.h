@@ -18,11 +18,9 @@
 
 namespace ginnel::wire {
 
-// Release 0.4 has version 5. Version 6 adds network level 3, trials of cost, the job search and
-// copies over a standby uplink.
 inline constexpr std::uint8_t kWireVersion = 6;
-inline constexpr std::uint8_t kCostTrialsVersion = 6, kJobSearchVersion = 6, kCopiesVersion = 6;
-inline constexpr std::uint8_t kWireVersionMin = 5;
+// The highest version of the previous release.
+inline constexpr std::uint8_t kWireVersionMin = 6;
 inline constexpr std::size_t kSoftwareVersionBytesMax = 32;
 
 // Bits of Hello::features that describe the sender, and are therefore not negotiated.

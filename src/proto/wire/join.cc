@@ -8,8 +8,7 @@ Result<Join, Drop> parse_join(ConstBytes body) {
   Reader r(body);
   const std::uint8_t version = r.u8();
   const Join out{read_blob16(r), read_blob16(r), version};
-  if (version < kJoinVersionMin || version > kWireVersion || !r.finished())
-    return Fail(Drop::kBadVersion);
+  if (version > kWireVersion || !r.finished()) return Fail(Drop::kBadVersion);
   return out;
 }
 

@@ -13,9 +13,6 @@
 
 namespace ginnel::wire {
 
-// Compatibility with 0.4: its oldest version, in which it therefore writes JOIN.
-inline constexpr std::uint8_t kJoinVersionMin = 4;
-
 // Anyone may replay it, since it only ever enrolls the identity that signed it. Borrows its bytes.
 struct Join {
   static constexpr FrameType kType = FrameType::kJoin;
@@ -24,7 +21,8 @@ struct Join {
   ConstBytes enrollment;
   std::uint8_t version = kWireVersionMin;
 };
-// Errors: kBadVersion, for anything that no supported version writes.
+// An earlier version has the same layout and parses, so that the hub can explain its refusal.
+// Errors: kBadVersion, for a later version or another layout.
 Result<Join, Drop> parse_join(ConstBytes body);
 void encode(const Join& join, Writer& w);
 

@@ -10,17 +10,15 @@ namespace {
 
 using namespace testing;
 
-TEST(Join, RoundTripsAndRejectsOtherSizesAndVersions) {
+TEST(Join, RoundTripsAndRejectsOtherSizesAndLaterVersions) {
   ByteVector bytes = encoded(Join{bytes_of("records"), bytes_of("enrollment")});
   expect_round_trip(bytes, parse_join);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     EXPECT_FALSE(parse_join(ConstBytes(bytes).first(size))) << size;
-  bytes[0] = std::byte{kJoinVersionMin};
+  bytes[0] = std::byte{kWireVersionMin - 1};
   expect_round_trip(bytes, parse_join);
-  for (const int version : {kJoinVersionMin - 1, kWireVersion + 1}) {
-    bytes[0] = static_cast<std::byte>(version);
-    EXPECT_EQ(parse_join(bytes).error(), Drop::kBadVersion);
-  }
+  bytes[0] = std::byte{kWireVersion + 1};
+  EXPECT_EQ(parse_join(bytes).error(), Drop::kBadVersion);
 }
 
 TEST(Joined, RoundTrips) {

@@ -176,8 +176,6 @@ bool TrialManager::should_invite(const Session& session, const History& history)
 bool TrialManager::request(Instant now, Session& session, const path::TrialRequest& request) {
   History& history = histories_[session.handle];
   if (is_running(history)) return false;
-  if (is_cost_trial(request.plan) && session.hello.negotiated().version < wire::kCostTrialsVersion)
-    return false;
   const bool sends_filler = request.plan.goal != path::TrialPlan::Goal::kReach;
   if (sends_filler && is_disturbed(now, session, histories_, sessions_)) return false;
   const std::uint32_t id = rng_.u32();

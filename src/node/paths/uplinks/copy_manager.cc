@@ -27,10 +27,6 @@ std::size_t parts_of(ConstBytes packet) {
   return (packet.size() + kCopyPartBytesMax - 1) / kCopyPartBytesMax;
 }
 
-bool supports_copies(const Session& session) {
-  return session.is_ready() && session.hello.negotiated().version >= wire::kCopiesVersion;
-}
-
 // Returns nullopt for TCP.
 std::optional<tunnel_arq::InnerPacket> parse_candidate(ConstBytes packet) {
   const auto inner = tunnel_arq::InnerPacket::parse(packet);
@@ -58,8 +54,6 @@ const char* CopyManager::obstacle(const Session& session) const {
   if (!config_.copies) return "uplinks.copies is off";
   if (config_.hub || local_endpoints_.uplinks().size() < 2) return "there is no standby uplink";
   if (!session.is_ready()) return "there is no session";
-  if (!supports_copies(session))
-    return "the peer runs a release before 0.5, so only failover applies";
   return uplinks_.carries(session) ? nullptr : "the path does not use an uplink";
 }
 
@@ -87,7 +81,7 @@ void CopyManager::observe(Instant now, const Session& session, ConstBytes packet
 
 bool CopyManager::can_relay_copies(Instant now, const path::Relay& relay) const {
   const Session* const hub = find(relay_hub(relay.path));
-  return relay.carries_traffic() && supports_copies(*hub) && hub->is_direct() &&
+  return relay.carries_traffic() && hub->is_ready() && hub->is_direct() &&
          !uplinks_.standbys(now, *hub).empty();
 }
 
@@ -141,7 +135,7 @@ const UplinkManager::Standby* CopyManager::own_standby(Instant now, const State&
 
 std::optional<CopyManager::CopyRoute> CopyManager::route_of(Instant now, const Session& session,
                                                             const State& state) const {
-  if (!supports_copies(session) || sessions_.is_signaling_only(session)) return std::nullopt;
+  if (!session.is_ready() || sessions_.is_signaling_only(session)) return std::nullopt;
   const UplinkManager::Standby* const own = own_standby(now, state);
   if (!own && !state.request) return std::nullopt;
   if (!own && state.request->frame.hub == self_.id) {
@@ -387,7 +381,7 @@ std::optional<CopyStatus> CopyManager::status(Instant now, const Session& sessio
   } else if (const char* const reason = obstacle(session)) {
     out.text = reason;
   } else if (!choose_hub(now, session, state)) {
-    out.text = "no hub of release 0.5 or later can relay from a standby, so only failover applies";
+    out.text = "no hub can relay from a standby, so only failover applies";
   } else if (!state.is_streaming(now)) {
     out.text = "there is no steady stream of real-time packets";
   } else {
