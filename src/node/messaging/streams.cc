@@ -153,10 +153,10 @@ void Streams::complete_open(std::uint64_t call, Result<StreamId, Error> result) 
   emit(StreamOpened{call, std::move(result), early_bytes, is_selected});
 }
 
-// Ends the open, unless there is something else to try: this node's own port, the host of a peer
-// of release 0.4, or another listener for kAnyAlias.
+// Ends the open, unless there is something else to try: this node's own port, or another listener
+// for kAnyAlias.
 void Streams::fail_attempt(std::uint64_t call, const Error& reason) {
-  if (reason.code == Errc::kNotServed && (open_own_port(call) || retry_by_address(call))) return;
+  if (reason.code == Errc::kNotServed && open_own_port(call)) return;
   PendingOpen& pending = pending_opens_.at(call);
   if (!pending.search || !pending.search->choice) return complete_open(call, Fail(reason));
   if (pending.id) retire(*std::exchange(pending.id, std::nullopt));
@@ -293,7 +293,6 @@ void Streams::retry_pending_opens(Instant now) {
 }
 
 void Streams::handle_timeout(Instant now) {
-  has_retries_ = false;
   if (pending_opens_.empty()) return;
   retry_pending_opens(now);
   std::vector<std::uint64_t> expired;
@@ -391,7 +390,6 @@ void Streams::cancel(std::uint64_t call) {
 }
 
 std::optional<Instant> Streams::next_timeout() const {
-  if (has_retries_) return Instant();
   std::optional<Instant> out;
   for (const auto& [call, pending] : pending_opens_) {
     out = earlier(out, pending.deadline);

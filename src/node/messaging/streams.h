@@ -138,7 +138,6 @@ class Streams : Component {
   bool is_served(const std::string& channel) const;
   bool open_own_port(std::uint64_t call);
   std::vector<ChannelDirectory::Listener> service_hosts(const PendingOpen& pending);
-  bool retry_by_address(std::uint64_t call);
   Result<StreamId, Error> connect_locally(const Id& caller, const std::string& channel);
 
   Service<NameResolver> names_;
@@ -154,7 +153,6 @@ class Streams : Component {
   LocalStreams local_{out_, quota_};
   bool serves_host_ports_ = false;
   std::multiset<std::uint16_t> published_ports_;  // one entry per subscription
-  bool has_retries_ = false;                      // of retry_by_address(), which are due now
   PerPeerQuota<Id> salvaged_{{.total = kSalvagedBytesMax, .per_owner = kSalvagedBytesPerPeerMax}};
 };
 

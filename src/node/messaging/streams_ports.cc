@@ -39,18 +39,6 @@ std::vector<Address> Streams::service_addresses(Instant now, std::string_view ta
   return out;
 }
 
-// Compatibility with 0.4: it connects only the streams by address to the servers of its host. They
-// cannot come first, because it would prefer those servers to a published port.
-bool Streams::retry_by_address(std::uint64_t call) {
-  PendingOpen& pending = pending_opens_.at(call);
-  const auto port = wire::published_port(pending.channel);
-  if (!port || pending.search || pending.peer == self_.id || self_.addresses.empty()) return false;
-  if (pending.id) retire(*std::exchange(pending.id, std::nullopt));
-  pending.channel = wire::PortChannel::to_address({self_.addresses.front(), *port}).text();
-  has_retries_ = true;
-  return true;
-}
-
 // Completes an open of this node's own port, unless nothing serves it.
 bool Streams::open_own_port(std::uint64_t call) {
   const PendingOpen& pending = pending_opens_.at(call);
