@@ -19,23 +19,19 @@ void BorrowedTime::read_own_certificate(Instant now) {
 }
 
 void BorrowedTime::handle_hub_hello(Instant now, const wire::Hello& hello) {
-  if (state_.config.hub) return;
+  if (state_.config.hub || (hello.features & wire::kHasTime) == 0) return;
   const records::Certificate hub = records::parse_certificate(hello.chain).value();
   if (hub.not_after() <= floor_.at(now)) return;
-  // Release 0.4 sends no time.
-  const bool is_exact = (hello.features & wire::kHasTime) != 0;
   const Wall date = std::max(hub.not_before(), records::to_wall(hello.time));
-  hubs_[hub.id()] = {{date, now}, is_exact, hub.provenance()};
+  hubs_[hub.id()] = {{date, now}, hub.provenance()};
   update(now);
 }
 
 // The earliest time counts, so that one hub cannot make the certificates of the others expire.
 std::optional<Wall> BorrowedTime::hub_time(Instant now) const {
   if (hubs_.empty()) return std::nullopt;
-  const auto rank = [&](const auto& entry) {
-    return std::pair(!entry.second.is_exact, entry.second.time.at(now));
-  };
-  return std::ranges::min_element(hubs_, {}, rank)->second.time.at(now);
+  const auto time_of = [&](const auto& entry) { return entry.second.time.at(now); };
+  return time_of(*std::ranges::min_element(hubs_, {}, time_of));
 }
 
 void BorrowedTime::update(Instant now) {

@@ -31,7 +31,6 @@ class BorrowedTime {
   };
   struct HubReading {
     Reading time;
-    bool is_exact = false;  // otherwise it is the date of the hub's certificate
     records::Provenance provenance;
   };
 

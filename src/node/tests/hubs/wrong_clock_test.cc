@@ -302,14 +302,11 @@ TEST_F(WrongClock, HubCannotGoBackBeforeTheCertificate) {
   EXPECT_GE(clock().validation_time(now()), certificate().not_before());
 }
 
-// Release 0.4 sends no time in HELLO.
-TEST_F(WrongClock, HubWithoutTimeLendsTheDateOfItsCertificate) {
+TEST_F(WrongClock, HelloWithoutTimeDoesNotHoldBackThatOfOtherHubs) {
   park_car(45 * kDay);
   for (const std::string& hub : kHubs) stop(hub);
   boot("car", k1970);
   EXPECT_TRUE(claim_time("hub-c", std::nullopt)->rejections().empty());
-  EXPECT_LT(std::chrono::abs(clock().validation_time(now()) - certificate("hub-c").not_before()),
-            5s);
   restart("hub");
   EXPECT_TRUE(reaches_time_server());
   EXPECT_LT(error(), 2s);
