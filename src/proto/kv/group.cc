@@ -23,7 +23,7 @@ bool Group::add(const Write& write) {
   const bool has_new_id = ids_.emplace(write.id.since, write.id.nonce).second;
   const std::size_t bytes = Entry{write.key}.cost() + (write.value ? write.value->size() : 0);
   if (!is_first) {
-    if (revisions_ == Revisions::kDistinct || !has_new_key || !has_new_id) return false;
+    if (!has_new_key || !has_new_id) return false;
     if (bytes_ + bytes > kBytesMax) return false;
   }
   ++size_;

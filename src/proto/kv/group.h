@@ -6,9 +6,6 @@
 
 namespace ginnel::kv {
 
-// Whether the writes of one group may have the same revision.
-enum class Revisions : std::uint8_t { kDistinct, kShared };
-
 class Group {
  public:
   // By default, etcd allows 128 operations or conditions in a transaction. A write needs four.
@@ -16,15 +13,12 @@ class Group {
   // A page of changes ends with a whole revision, and must still fit a message.
   static constexpr std::size_t kBytesMax = kValueBytesMax;
 
-  explicit Group(Revisions revisions) : revisions_(revisions) {}
-
   // Returns false if the operation must wait for a later group. The first one is always added.
   bool add(const Operation& operation);
 
  private:
   bool add(const Write& write);
 
-  Revisions revisions_;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
   std::set<std::string> keys_;  // of all writes so far, including those that were refused

@@ -238,8 +238,8 @@ class KvGroups : public KvStore {
     return {.key = key, .value = ByteVector(bytes), .id = {current(), rng_.array<16>()}};
   }
   // Removes the operations that the Backend would take next.
-  static std::vector<Operation> take_group(std::vector<Operation>& queue, Revisions revisions) {
-    Group group(revisions);
+  static std::vector<Operation> take_group(std::vector<Operation>& queue) {
+    Group group;
     std::vector<Operation> out;
     for (Operation& next : std::exchange(queue, {}))
       (group.add(next) ? out : queue).push_back(next);
@@ -251,15 +251,14 @@ TEST_F(KvGroups, WritesToDifferentKeysShareOneCommit) {
   std::vector<Operation> queue;
   for (int i = 0; i < 40; ++i) queue.push_back(write_of(std::to_string(i)));
   const Revision before = current();
-  const auto responses = store_.execute(take_group(queue, Revisions::kShared)).responses;
+  const auto responses = store_.execute(take_group(queue)).responses;
   EXPECT_EQ(std::ranges::count(responses, before + 1, &Response::revision), 31);
-  EXPECT_EQ(take_group(queue, Revisions::kDistinct).size(), 1u);
 }
 
 TEST_F(KvGroups, OneRequestIdIsNotAppliedToTwoKeys) {
   Write second = write_of("b");
   std::vector<Operation> queue{Write{.key = "a", .value = ByteVector(), .id = second.id}, second};
-  EXPECT_TRUE(store_.execute(take_group(queue, Revisions::kShared)).responses.at(0).ok());
+  EXPECT_TRUE(store_.execute(take_group(queue)).responses.at(0).ok());
   EXPECT_EQ(store_.execute(queue.at(0)).status, Status::kReusedId);
 }
 
@@ -334,7 +333,7 @@ TEST_F(KvGroups, SwapsWatchesAndListsAgreeWithTheOrderOfRevisions) {
       storage_.after_commit = rng_.chance(0.5) ? Status::kConflict : Status::kFull;
     }
     const Revision before = current();
-    const auto group = take_group(queue, Revisions::kShared);
+    const auto group = take_group(queue);
     const auto responses = store_.execute(group).responses;
     for (std::size_t i = 0; i < group.size(); ++i) record(group[i], responses[i]);
     storage_.after_commit.reset();

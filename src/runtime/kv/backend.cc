@@ -2,6 +2,7 @@
 
 #include "io/clock.h"
 #include "io/signals_blocked.h"
+#include "proto/kv/group.h"
 
 namespace ginnel::kv {
 namespace {
@@ -40,7 +41,6 @@ void Backend::submit(std::vector<node::KvJob> jobs) {
     }
     queue_.push_back({std::move(job), expiry});
   }
-  revisions_ = server_.revisions();
   queue_changed_.notify_one();
   if (!worker_.joinable()) worker_ = io::thread_without_signals([this] { run_worker(); });
 }
@@ -58,7 +58,7 @@ std::optional<Backend::Jobs> Backend::take_jobs() {
   if (is_stopping_) return std::nullopt;
   const Instant now = io::now();
   Jobs out{queue_.front().job.store, {}, {}};
-  Group group(revisions_);
+  Group group;
   std::vector<Queued> postponed;
   for (; !queue_.empty() && out.tickets.size() + postponed.size() < kBatchJobsMax;
        queue_.pop_front()) {

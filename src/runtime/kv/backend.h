@@ -55,9 +55,8 @@ class Backend {
   node::KvServer& server_;
   const Options options_;
   std::atomic<bool> is_stopping_ = false;
-  std::mutex mutex_;  // guards the next three
+  std::mutex mutex_;  // guards the next two
   std::deque<Queued> queue_;
-  Revisions revisions_ = Revisions::kDistinct;
   std::optional<StoreAddress> followed_;
   std::condition_variable queue_changed_, follower_changed_;
   std::thread worker_, follower_;

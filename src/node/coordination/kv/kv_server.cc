@@ -15,10 +15,6 @@ constexpr std::size_t kKvClientReplyBytesMax = std::size_t{4} << 20;
 constexpr std::size_t kKvClientJobsMax = 64;
 constexpr std::size_t kKvClientPollsMax = 2048;
 
-// Compatibility with 0.4: its hubs follow the same etcd cluster, and their watches lose writes that
-// share a revision. Only the level rules out that such a hub exists, or will after a rollback.
-constexpr records::Level kSharedRevisionsLevel = 3;
-
 kv::Response wrong_location() {
   return kv::failure(kv::Status::kUnavailable, "this node and the hub disagree on its location");
 }
@@ -59,11 +55,6 @@ KvServer::KvServer(const NodeContext& context, MessageSender& sender, MessageRec
 std::optional<Error> KvServer::problem() const {
   const auto& failed = log_.problem() ? log_.problem() : write_problem_;
   return failed ? std::optional(kv::to_error(*failed)) : std::nullopt;
-}
-
-kv::Revisions KvServer::revisions() const {
-  return authority_.level() >= kSharedRevisionsLevel ? kv::Revisions::kShared
-                                                     : kv::Revisions::kDistinct;
 }
 
 void KvServer::enable_monitoring(Instant now) {

@@ -7,7 +7,6 @@
 #include "node/coordination/kv/kv_client.h"
 #include "node/trust/record_service.h"
 #include "proto/kv/change_log.h"
-#include "proto/kv/group.h"
 
 namespace ginnel::node {
 
@@ -33,7 +32,6 @@ class KvServer : Component {
   // --- Driver
   // Checks the backend periodically, even while nobody uses it.
   void enable_monitoring(Instant now);
-  kv::Revisions revisions() const;
   // Each job needs exactly one result.
   std::optional<KvJob> poll_job();
   void handle_result(std::uint64_t ticket, kv::Response response);
