@@ -55,7 +55,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		return socket, nil // another program of this user
 	}
 	c := &acceptedConn{unixConn: socket.(unixConn), listener: l, remote: socket.RemoteAddr()}
-	if ip := net.ParseIP(fields[1]); ip != nil { // a daemon of 0.4 reports none
+	if ip := net.ParseIP(fields[1]); ip != nil { // the node may not know the caller's address
 		number, _ := strconv.ParseUint(fields[2], 10, 64)
 		c.remote = &net.TCPAddr{IP: ip, Port: int(1024 + number%(65536-1024))}
 	}

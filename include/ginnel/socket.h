@@ -20,7 +20,7 @@
 /// cannot. A connection is also reset after an hour without data once one direction has ended.
 ///
 /// The remote address of an accepted socket is a path that ends in `/ADDRESS-NUMBER`, with the
-/// caller's overlay IPv4 address and a serial number. A daemon of 0.4 omits `ADDRESS-`.
+/// caller's overlay IPv4 address and a serial number. `ADDRESS-` is omitted if it is unknown.
 ///
 /// Node::close() refuses new connections and delivers what was written to the sockets. It waits for
 /// both sides to end each accepted connection, even an idle one, but no longer than the linger

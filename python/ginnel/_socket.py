@@ -75,7 +75,7 @@ class AcceptedSocket(socket.socket):
         """Returns the caller's overlay address, and a port that only tells connections apart."""
         path = super().getpeername()
         match = _CONNECTOR_NAME.fullmatch(os.path.basename(path))
-        # A daemon of 0.4 reports no address.
+        # The node may not know the caller's address.
         return (match[1], 1024 + int(match[2]) % (65536 - 1024)) if match and match[1] else path
 
     recv = _checks_end("recv", len)

@@ -44,7 +44,7 @@ TEST(Hints, EachHasItsOwnNameAndTwoCompleteWordings) {
 
 // Otherwise, a program and a daemon of different releases would show each other's hints wrongly.
 TEST(Hints, KeepTheNumbersAndNamesOfThePreviousReleaseUnlessDeleted) {
-  std::ifstream in(GINNEL_TESTDATA "/hints-0.4.0.txt");
+  std::ifstream in(GINNEL_TESTDATA "/hints-0.5.0.txt");
   ASSERT_TRUE(in);
   std::uint16_t number = 0;
   for (std::string name; in >> number >> name;) {

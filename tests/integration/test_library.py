@@ -74,7 +74,7 @@ def test_daemon_restart(start_suite):
     start_suite("attached", "Restart").result()
 
 
-def attach(daemon, stack, version=5):
+def attach(daemon, stack, version=6):
     """Returns the socket and the daemon's response to the upgrade."""
     client = stack.enter_context(socket.socket(socket.AF_UNIX))
     client.settimeout(TIMEOUT)
@@ -177,7 +177,7 @@ def test_stream_belongs_to_its_connection(shared_hub, artifact, exit_stack, monk
     stream = writer.open_stream("hub", "bulk", TIMEOUT)
     stream.timeout = TIMEOUT
     kind, number = struct.unpack_from("<BQ", owner.recv(4096), 5)
-    assert kind == 0, "a program of version 5 knows only StreamAccepted"
+    assert kind == 5, "StreamAccepted"
     intruder.sendall(stream_command(WRITE, number, sized(b"forged")) + stream_command(CLOSE, number, bytes(9)) + call(1))
     assert read_until(intruder, COMPLETED) == []
     owner.sendall(stream_command(WRITE, number, sized(b"genuine")))
@@ -232,7 +232,7 @@ def test_violation_ends_the_connection(shared_hub, exit_stack, name):
 
 
 def test_rejections_have_their_own_errors(shared_hub, exit_stack):
-    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=4)[1]  # of release 0.3
+    assert b"E_VERSION" in attach(shared_hub, exit_stack, version=5)[1]  # of release 0.4
     with open(shared_hub.log, encoding="utf-8") as log:
         wait_for("the daemon logs the refusal", lambda: "incompatible library" in log.read())
     responses = [attach(shared_hub, exit_stack)[1] for _ in range(129)]

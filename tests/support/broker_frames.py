@@ -10,7 +10,7 @@ NO_HEADERS = bytes(4)
 
 
 def upgrade(connection):
-    body = json.dumps({"version": 5})
+    body = json.dumps({"version": 6})
     connection.sendall(f"POST /v1/attach HTTP/1.1\r\nHost: x\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
     assert connection.recv(4096).startswith(b"HTTP/1.1 101")
     return connection

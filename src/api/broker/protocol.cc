@@ -54,7 +54,7 @@ auto fields(Is<Completed> auto& v) {
 }
 auto fields(Is<Deliver> auto& v) {
   return std::tie(v.delivery, v.subscription, v.from, v.from_name, v.channel, v.is_call, v.deadline,
-                  v.durable, v.buffer, v.offset, v.headers, v.accepts_headers);
+                  v.durable, v.buffer, v.offset, v.headers, v.reserved);
 }
 auto fields(Is<Retract> auto& v) { return std::tie(v.subscription, v.from, v.channel); }
 auto fields(Is<Abandoned> auto& v) { return std::tie(v.delivery); }
@@ -67,8 +67,9 @@ auto fields(Is<StreamWrite> auto& v) { return std::tie(v.stream, v.data); }
 auto fields(Is<StreamConsumed> auto& v) { return std::tie(v.stream, v.bytes_read); }
 auto fields(Is<StreamClose> auto& v) { return std::tie(v.stream, v.bytes_read, v.is_reset); }
 auto fields(Is<StreamEarlyData> auto& v) { return std::tie(v.call, v.offset, v.data); }
-auto fields(Is<StreamAccepted> auto& v) { return std::tie(v.stream, v.listener, v.peer); }
-auto fields(Is<StreamAcceptedFrom> auto& v) { return std::tie(v.accepted, v.address); }
+auto fields(Is<StreamAccepted> auto& v) {
+  return std::tie(v.stream, v.listener, v.peer, v.address);
+}
 auto fields(Is<StreamIdentity> auto& v) { return std::tie(v.stream, v.peer); }
 auto fields(Is<PeerIdentity> auto& v) { return std::tie(v.id, v.name, v.tags, v.owner); }
 auto fields(Is<StreamData> auto& v) { return std::tie(v.stream, v.data, v.error); }
@@ -143,6 +144,7 @@ class Encoder {
     out_.resize(out_.size() + size);
     return Writer(Bytes(out_).last(size));
   }
+  void put(std::monostate) {}
   void put(bool value) { grow(1).u8(value); }
   void put(Enumeration auto value) { grow(1).u8(static_cast<std::uint8_t>(value)); }
   void put(Remedy value) { grow(2).u16le(static_cast<std::uint16_t>(value)); }
@@ -208,6 +210,7 @@ class Decoder {
     if (value >= static_cast<std::size_t>(limit)) r_.fail();
     return value;
   }
+  void get(std::monostate&) { r_.fail(); }
   void get(bool& value) { value = below(2) != 0; }
   template <Enumeration Kind>
   void get(Kind& kind) {

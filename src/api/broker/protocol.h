@@ -21,7 +21,7 @@
 namespace ginnel::broker {
 
 // The client offers this range when it attaches, and the daemon chooses the highest common version.
-inline constexpr int kProtocolVersionMin = 5;
+inline constexpr int kProtocolVersionMin = 6;
 inline constexpr int kProtocolVersion = 6;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
@@ -109,7 +109,7 @@ struct Call {
     kStatus,         // see CallData
     kSubscriptionsVersion,  // the result identifies the subscriptions so far
     kVisible,      // `data` is such a result; fails with kTimeout until the other nodes know them
-    kRepeatedJob,  // like kAcked, with `history`; since version 6
+    kRepeatedJob,  // like kAcked, with `history`
     kCount
   };
   std::uint64_t call = 0;
@@ -205,8 +205,8 @@ struct Deliver {
   wire::Durable durable;
   Payload buffer;
   std::uint64_t offset = 0;
-  std::string headers = {};     // of a call, as a header block
-  bool accepts_headers = true;  // Compatibility with 0.4: its programs read this
+  std::string headers = {};  // of a call, as a header block
+  bool reserved = true;      // nobody reads it, but it is part of the frame in version 6
   ConstBytes data() const { return ConstBytes(*buffer).subspan(static_cast<std::size_t>(offset)); }
 };
 // The sender has lost its access, so the client must decline its queued deliveries.

@@ -19,7 +19,7 @@ Error error_for_program(const ByteVector& frame) {
   return with_library_hint(std::get<Completed>(pop_notification(input).value()).error.value());
 }
 
-// Programs of 0.4 word every hint themselves, and their daemons send no wording.
+// A program words every hint itself, so the daemon sends no wording.
 TEST(AttachProtocol, AnInternalHintTravelsAsItsNumber) {
   const ByteVector frame = failure_frame(hints::kRetire);
   // The text, no wording, no application code, hint 516, and one argument.
@@ -36,7 +36,18 @@ TEST(AttachProtocol, AnErrorSurvivesAHintOfALaterRelease) {
   EXPECT_EQ(error.remedy, Remedy::kNone);
 }
 
-// A daemon of 0.4 gets a repeated job as kAcked, and accepts no further field.
+// A program and its daemon may be of different releases, so a type keeps its number.
+TEST(AttachProtocol, AnAcceptedStreamHasType5AndType0IsMalformed) {
+  ByteVector frame;
+  append_frame(frame, Notification(StreamNotification(StreamAccepted{1, 2, {}, "10.66.0.3"})));
+  EXPECT_EQ(to_hex(ConstBytes(frame).subspan(4, 2)), "0605");
+  ConstBytes input(frame);
+  EXPECT_TRUE(pop_notification(input));
+  const ByteVector unassigned = from_hex("020000000600").value();
+  input = unassigned;
+  EXPECT_EQ(pop_notification(input).error(), FrameError::kMalformed);
+}
+
 TEST(AttachProtocol, OnlyARepeatedJobCarriesItsHistory) {
   const auto frame_of = [](const Call& call) {
     ByteVector out;

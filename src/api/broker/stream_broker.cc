@@ -161,8 +161,8 @@ void StreamBroker::assign(const node::StreamId& id, const std::string& channel,
   }
   const std::vector<Address> addresses = core_.access().principal_of(id.peer).addresses;
   const bool has_ipv4 = !addresses.empty() && addresses.front().is_v4();
-  notify_(key.client, StreamAcceptedFrom{{key.number, listener.number, entry.peer},
-                                         has_ipv4 ? addresses.front().text() : ""});
+  notify_(key.client, StreamAccepted{key.number, listener.number, entry.peer,
+                                     has_ipv4 ? addresses.front().text() : ""});
   deliver(entry);
 }
 

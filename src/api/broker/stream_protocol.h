@@ -71,10 +71,6 @@ struct StreamAccepted {
   std::uint64_t stream = 0;
   std::uint64_t listener = 0;
   PeerIdentity peer;
-};
-// Since version 6, which sends it in place of StreamAccepted.
-struct StreamAcceptedFrom {
-  StreamAccepted accepted;
   std::string address;  // the peer's overlay IPv4 address; empty if it is unknown
 };
 // The identity has changed since an incoming stream was accepted. Precedes further data.
@@ -98,7 +94,8 @@ struct StreamStatus {
 struct StreamRemoved {
   std::uint64_t stream = 0;
 };
-using StreamNotification = std::variant<StreamAccepted, StreamData, StreamStatus, StreamRemoved,
-                                        StreamIdentity, StreamAcceptedFrom>;
+// The index is the type on the socket, and type 0 is unassigned.
+using StreamNotification = std::variant<std::monostate, StreamData, StreamStatus, StreamRemoved,
+                                        StreamIdentity, StreamAccepted>;
 
 }  // namespace ginnel::broker

@@ -110,7 +110,7 @@ Stream StreamTable::adopt(std::uint64_t number, const PeerIdentity& peer, std::s
 }
 
 // A stream that reaches no handler is reset when its only handle is destroyed.
-void StreamTable::accept(const broker::StreamAccepted& accepted, const std::string& address) {
+void StreamTable::accept(const broker::StreamAccepted& accepted) {
   Guard lock(mutex_);
   const auto it = acceptors_.find(accepted.listener);
   const Acceptor acceptor = it == acceptors_.end() ? Acceptor() : it->second;
@@ -119,8 +119,8 @@ void StreamTable::accept(const broker::StreamAccepted& accepted, const std::stri
   lock.lock();
   State& state = *streams_.at(accepted.stream);
   state.is_accepted = true;
-  state.address = address;
-  if (!address.empty()) ++callers_[address].streams;
+  state.address = accepted.address;
+  if (!state.address.empty()) ++callers_[state.address].streams;
   record_caller(state);
   lock.unlock();
   if (acceptor.thread == Thread::kIo) {
@@ -174,11 +174,9 @@ PeerIdentity StreamTable::identity(const State& stream) const {
 void StreamTable::handle(broker::StreamNotification notification) {
   std::visit(
       [this]<class Type>(Type& value) {
-        if constexpr (std::same_as<Type, broker::StreamAcceptedFrom>) {
-          accept(value.accepted, value.address);
-        } else if constexpr (std::same_as<Type, broker::StreamAccepted>) {
-          accept(value, "");  // compatibility with a daemon of 0.4
-        } else {
+        if constexpr (std::same_as<Type, broker::StreamAccepted>) {
+          accept(value);
+        } else if constexpr (!std::same_as<Type, std::monostate>) {
           const Guard lock(mutex_);
           const auto it = streams_.find(value.stream);
           if (it != streams_.end()) return this->apply(*it->second, value);

@@ -100,7 +100,7 @@ class StreamTable : public std::enable_shared_from_this<StreamTable> {
   };
 
   void remove_acceptor(std::uint64_t number);
-  void accept(const broker::StreamAccepted& accepted, const std::string& address);
+  void accept(const broker::StreamAccepted& accepted);
   // These require the mutex.
   void record_caller(const State& stream);
   void release_caller(const State& stream);

@@ -152,7 +152,7 @@ TEST_F(WakeupTest, CloseEndsWhenAQueryExpires) {
 TEST_F(WakeupTest, CloseEndsWhenTheRestOfAStreamIsRead) {
   std::optional<Stream> accepted;
   const auto listening = client_.listen("files", [&](const Stream& stream) { accepted = stream; });
-  receive(broker::StreamNotification(broker::StreamAccepted{1, 1, {}}));
+  receive(broker::StreamNotification(broker::StreamAccepted{1, 1, {}, ""}));
   receive(broker::StreamNotification(broker::StreamData{1, ByteVector(1)}));
   // After an error, reading sends no command.
   receive(broker::StreamNotification(broker::StreamData{1, {}, canceled_error()}));

@@ -67,12 +67,8 @@ Result<void, Error> BrokerConnection::connect() {
 Result<void, Error> BrokerConnection::send() {
   if (!socket_->send()) return Fail(connection_lost_error());
   if (is_upgraded_ && socket_->unsent() == 0) {
-    for (broker::Command& command : client_.outgoing()->take()) {
-      // Compatibility with 0.4, whose daemons treat every attempt of a job like the first.
-      auto* call = has_version_5_ ? std::get_if<broker::Call>(&command) : nullptr;
-      if (call && call->is_acked()) call->kind = broker::Call::Kind::kAcked;
+    for (const broker::Command& command : client_.outgoing()->take())
       broker::append_frame(socket_->output(), command);
-    }
     if (!socket_->send()) return Fail(connection_lost_error());
   }
   events_.set_interest(socket_->fd(), {.read = true, .write = socket_->unsent() > 0});
@@ -97,7 +93,6 @@ Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
   if (const auto head = http::parse_response_head(text); head && head->status == 101) {
     input = input.subspan(text.find("\r\n\r\n") + 4);
     is_upgraded_ = true;
-    has_version_5_ = text.substr(0, text.find("\r\n\r\n")).ends_with("Ginnel-Version: 5");
     return {};
   }
   local_api::ResponseReader reader;

@@ -35,7 +35,6 @@ class BrokerConnection {
   const io::Alarm tick_;
   std::optional<local_api::BufferedSocket> socket_;
   bool is_upgraded_ = false;
-  bool has_version_5_ = false;
 };
 
 }  // namespace ginnel::api

@@ -134,9 +134,7 @@ void Dial::read_status() {
 
 // The node returns to a listener that has refused only if it finds no other.
 bool Dial::has_alternative() const {
-  // Compatibility with 0.4: its daemon does not report the selection.
-  const bool is_selected = stream_->status().is_selected || is_any_target(to_.peer);
-  return is_selected && !refused_by_.contains(stream_->peer()) &&
+  return stream_->status().is_selected && !refused_by_.contains(stream_->peer()) &&
          refused_by_.size() < broker::kAvoidedListenersMax;
 }
 

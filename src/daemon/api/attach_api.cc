@@ -51,13 +51,7 @@ void AttachApi::adopt(io::Fd socket, uid_t uid, int version) {
                "Ginnel-Version: " +
                std::to_string(version) + "\r\n\r\n"));
   client->id = broker_.connect(
-      [this, client, version](const broker::Notification& notification) {
-        // Compatibility with 0.4, whose programs speak version 5.
-        const auto* stream = std::get_if<broker::StreamNotification>(&notification);
-        const auto* from = version < 6 ? std::get_if<broker::StreamAcceptedFrom>(stream) : nullptr;
-        if (from) return enqueue(*client, broker::StreamNotification(from->accepted));
-        enqueue(*client, notification);
-      },
+      [this, client](const broker::Notification& notification) { enqueue(*client, notification); },
       uid == ::geteuid() ? broker::StreamBroker::kOwner : uid);
   const auto watched =
       loop_.watch(client->socket.fd(), {.read = true}, [this, client](io::Ready ready) {

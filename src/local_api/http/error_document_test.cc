@@ -54,7 +54,7 @@ TEST(ErrorDocument, UnknownRemedyKeepsTheHint) {
   EXPECT_EQ(parsed.hint, "h");
 }
 
-// An attached library, also one of 0.4, needs the name to put the hint into its own words.
+// An attached library needs the name to put the hint into its own words.
 TEST(ErrorDocument, CarriesAnInternalHintByName) {
   const std::string json = error_document({Errc::kUsage, "t", hints::kRetire, {"bob"}});
   EXPECT_EQ(json, R"({"v":1,"error":{"code":"E_USAGE","text":"t",)"
