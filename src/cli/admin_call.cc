@@ -72,14 +72,6 @@ Result<doc::RevocationPlan, Error> review_revocation(Context& context, const Arg
                                                      AdminClient& admin,
                                                      const doc::RevocationPlanRequest& request) {
   auto plan = doc::decode_response<doc::RevocationPlan>(admin.post("/v1/revoke/plan", request));
-  // For 0.4: until it restarts, an upgraded host runs a daemon that cannot look first. A stolen
-  // node must be revocable even so, but only one at a time.
-  if (!plan && plan.error().text.starts_with("the daemon does not support") &&
-      request.peers.size() <= 1) {
-    doc::RevocationPlan unchecked;
-    for (const std::string& peer : request.peers) unchecked.targets.emplace_back().id = peer;
-    return unchecked;
-  }
   if (!plan) return plan;
   std::string text;
   std::vector<std::string> names, admitted;

@@ -471,17 +471,6 @@ TEST_F(CommandTest, RaiseNamesTheAddressesThatItSkips) {
               HasSubstr("10.66.0.7 is not reserved, because a hub has leased it to pc\n"));
 }
 
-TEST_F(CommandTest, RevokesOneNodeAtATimeThroughADaemonOfThePreviousRelease) {
-  serve([this](const local_api::Request& r, const local_api::Responder& responder) {
-    if (r.target != "/v1/revoke")
-      return responder.fail({Errc::kUsage, "the daemon does not support POST " + r.target, ""});
-    record(r);
-    responder.ok(R"({"v":1,"id":"C1","name":"bob"})");
-  });
-  EXPECT_EQ(ginnel({"revoke", "bob", "carol"}).exit, 2);
-  EXPECT_EQ(ginnel({"revoke", "bob"}).out, "revoked bob C1\n");
-  EXPECT_EQ(request_log(), "POST /v1/revoke {\"peer\":\"bob\"}\n");
-}
 TEST_F(CommandTest, RevokeWarnsAboutValidToken) {
   // The same document serves as the plan and as the result.
   const std::string bob = R"({"v":1,"targets":[{"id":"C1"}],"id":"C1","name":"bob","open_token":)";
