@@ -6,10 +6,9 @@
 namespace ginnel::outbox {
 namespace {
 
-// State from 0.3: it opens only version 2, so a file keeps that until it must store
-// headers.
-constexpr const char* kSchemaVersion = "2";
-constexpr const char* kSchemaVersionWithHeaders = "3";
+constexpr const char* kSchemaVersion = "3";
+// State from 0.5 and earlier: a file that has never stored headers lacks their columns.
+constexpr const char* kSchemaVersionWithoutHeaders = "2";
 constexpr const char* kApplicationId = "1196314434";  // "GNOB"
 // The journal keeps this much disk space, so that messages can be removed when the disk is full.
 constexpr std::size_t kJournalReserveBytes = std::size_t{1} << 20;
@@ -47,7 +46,7 @@ Result<void, Error> create_if_missing(const std::filesystem::path& path) {
   for (const std::string table : {"messages", "dead_letters"}) {
     db.execute("CREATE TABLE " + table +
                " (sequence INTEGER PRIMARY KEY, peer BLOB, channel BLOB, id BLOB, expires INTEGER, "
-               "checksum INTEGER, deliveries INTEGER, reason BLOB, data BLOB)");
+               "checksum INTEGER, deliveries INTEGER, reason BLOB, data BLOB, headers BLOB)");
   }
   db.execute("CREATE INDEX by_id ON dead_letters (id)");
   db.execute("CREATE INDEX by_destination ON messages (peer, channel)");
@@ -93,17 +92,17 @@ Result<void, Error> SqliteStorage::recover() {
   const std::string version = db_.execute("PRAGMA user_version");
   if (!db_.ok()) return Fail(database_error("open"));
   if (application != kApplicationId) return Fail(corrupt_error());
-  has_header_columns_ = version == kSchemaVersionWithHeaders;
-  if (version != kSchemaVersion && !has_header_columns_) {
+  if (version != kSchemaVersion && version != kSchemaVersionWithoutHeaders) {
     return Fail(Error{Errc::kVersion,
                       path_.string() + " has schema version " + version + ", not " +
-                          kSchemaVersion + " or " + kSchemaVersionWithHeaders,
+                          kSchemaVersionWithoutHeaders + " or " + kSchemaVersion,
                       "drain it with the version of ginnel that wrote it"});
   }
   db_.execute("PRAGMA journal_mode = PERSIST");
   db_.execute("PRAGMA synchronous = FULL");
   db_.execute("PRAGMA secure_delete = FAST");  // ON would copy whole payloads to the journal
   if (db_.execute("PRAGMA integrity_check(1)") != "ok" && db_.ok()) return Fail(corrupt_error());
+  if (version == kSchemaVersionWithoutHeaders) add_header_columns();
 
   db_.query("SELECT age, wall, checksum FROM clock WHERE rowid = 1");
   if (db_.next_row()) {
@@ -126,6 +125,16 @@ Result<void, Error> SqliteStorage::recover() {
   });
   if (failure_) return Fail(*failure_);
   return {};
+}
+
+// This rewrites only the page with the schema, and the journal has a reserve, so it also works on
+// a full disk.
+void SqliteStorage::add_header_columns() {
+  db_.execute("BEGIN IMMEDIATE");
+  db_.execute("ALTER TABLE messages ADD COLUMN headers BLOB");
+  db_.execute("ALTER TABLE dead_letters ADD COLUMN headers BLOB");
+  db_.execute(std::string("PRAGMA user_version = ") + kSchemaVersion);
+  db_.execute("COMMIT");
 }
 
 // SQLite ignores a journal that starts with zeros, and in PERSIST mode never shrinks it.
@@ -155,36 +164,18 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
     --usage.messages;
     usage.bytes -= cost;
   }
-  const bool had_header_columns = has_header_columns_;
   for (const Entry& entry : added) {
-    if (!entry.headers.empty() && !has_header_columns_) add_header_columns();
-    const ConstBytes peer = bytes_of(entry.to.peer), channel = bytes_of(entry.to.channel);
-    if (has_header_columns_) {
-      db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?, ?)",
-                  {entry.sequence, peer, channel, bytes_of(entry.id), entry.expires.count(),
-                   checksum(entry), entry.data, bytes_of(entry.headers)});
-    } else {
-      db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?)",
-                  {entry.sequence, peer, channel, bytes_of(entry.id), entry.expires.count(),
-                   checksum(entry), entry.data});
-    }
+    db_.execute(
+        "INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?, ?)",
+        {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel), bytes_of(entry.id),
+         entry.expires.count(), checksum(entry), entry.data, bytes_of(entry.headers)});
     ++usage.messages;
     usage.bytes += entry.cost();
   }
   db_.execute(
       "REPLACE INTO clock (rowid, age, wall, checksum) VALUES (1, ?, ?, ?)",
       {clock.age.count(), clock.wall.count(), checksum({clock.age.count(), clock.wall.count()})});
-  auto finished = finish_transaction(usage);
-  if (!finished) has_header_columns_ = had_header_columns;
-  return finished;
-}
-
-// Part of the open transaction, so the version changes only if a message with headers is stored.
-void SqliteStorage::add_header_columns() {
-  db_.execute("ALTER TABLE messages ADD COLUMN headers BLOB");
-  db_.execute("ALTER TABLE dead_letters ADD COLUMN headers BLOB");
-  db_.execute(std::string("PRAGMA user_version = ") + kSchemaVersionWithHeaders);
-  has_header_columns_ = true;
+  return finish_transaction(usage);
 }
 
 Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& failed) {
@@ -198,8 +189,8 @@ Result<void, Error> SqliteStorage::record_failures(const FailedDeliveries& faile
       continue;
     }
     db_.execute(
-        "INSERT INTO dead_letters SELECT sequence, peer, channel, id, expires, checksum, ?, ?, " +
-            payload_columns() + " FROM messages WHERE sequence = ?",
+        "INSERT INTO dead_letters SELECT sequence, peer, channel, id, expires, checksum, ?, ?, "
+        "data, headers FROM messages WHERE sequence = ?",
         {deliveries, bytes_of(state.reason), sequence});
     db_.execute("DELETE FROM messages WHERE sequence = ?", {sequence});
     if (!db_.ok() || !db_.has_changed_rows()) continue;
@@ -226,9 +217,10 @@ Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::strin
   if (failure_) return Fail(*failure_);
   db_.execute("BEGIN IMMEDIATE");
   for (const auto& [sequence, sum] : retried) {
-    db_.execute("INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', " +
-                    payload_columns() + " FROM dead_letters WHERE sequence = ?",
-                {kNever.count(), sum, sequence});
+    db_.execute(
+        "INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', data, "
+        "headers FROM dead_letters WHERE sequence = ?",
+        {kNever.count(), sum, sequence});
     ++usage.messages;
   }
   db_.execute("DELETE FROM dead_letters WHERE id = ?", {bytes_of(id)});
@@ -281,7 +273,7 @@ void SqliteStorage::visit_rows(const Visitor& visit) {
                 .expires = Age(db_.integer(4)),
                 .deliveries = static_cast<std::uint32_t>(db_.integer(6)),
                 .reason = text(7),
-                .headers = has_header_columns_ ? text(9) : std::string()};
+                .headers = text(9)};
     if (db_.integer(5) != checksum(entry)) failure_ = corrupt_error();
     if (failure_ || !visit(std::move(entry))) return;
   }

@@ -33,7 +33,6 @@ class SqliteStorage final : public Storage {
   Result<void, Error> reserve_journal();
   Result<void, Error> finish_transaction(Usage usage);
   void add_header_columns();
-  std::string payload_columns() const { return has_header_columns_ ? "data, headers" : "data"; }
   void visit_rows(const Visitor& visit);
   Error corrupt_error() const;
   Error database_error(const std::string& operation) const;
@@ -43,7 +42,6 @@ class SqliteStorage final : public Storage {
   const io::ForkGuard fork_guard_;  // keeps a child from holding the lock
   store::SqliteConnection db_;
   bool has_reserve_ = false;
-  bool has_header_columns_ = false;
   Recovered recovered_;
   Usage usage_;
   std::optional<Error> failure_;

@@ -80,8 +80,7 @@ TEST(SqliteStorage, FlippedBitIsReportedOrHarmless) {
   }
 }
 
-// State from 0.3: it opens only version 2.
-TEST(SqliteStorage, SchemaChangesOnlyWithTheFirstHeaders) {
+TEST(SqliteStorage, FileWithoutHeaderColumnsGetsThemWhenItIsOpened) {
   const TemporaryFile file;
   const auto version = [&] {
     return store::SqliteConnection(file.path()).execute("PRAGMA user_version");
@@ -90,14 +89,24 @@ TEST(SqliteStorage, SchemaChangesOnlyWithTheFirstHeaders) {
   entries.back().headers = std::string("a\0x\0", 4);
   ASSERT_TRUE(
       SqliteStorage::open(file.path()).value()->commit(std::span(entries).first(58), {}, {}));
-  EXPECT_EQ(version(), "2");
+  EXPECT_EQ(version(), "3");
+  {
+    store::SqliteConnection db(file.path());
+    db.execute("ALTER TABLE messages DROP COLUMN headers");
+    db.execute("ALTER TABLE dead_letters DROP COLUMN headers");
+    db.execute("PRAGMA user_version = 2");
+    ASSERT_TRUE(db.ok());
+  }
+  const std::uintmax_t size = std::filesystem::file_size(file.path());
+  EXPECT_EQ(SqliteStorage::open(file.path()).value()->usage().messages, 58u);
+  EXPECT_EQ(version(), "3");
+  EXPECT_EQ(std::filesystem::file_size(file.path()), size) << "the disk may be full";
   {
     const auto storage = SqliteStorage::open(file.path()).value();
     ASSERT_TRUE(storage->commit(std::span(entries).last(2), {}, {}));
     ASSERT_TRUE(storage->record_failures({{1, {1, "failed"}}, {60, {1, "failed"}}}));
     ASSERT_TRUE(storage->release_dead_letters("60", DeadLetterAction::kRetry));
   }
-  EXPECT_EQ(version(), "3");
   const auto storage = SqliteStorage::open(file.path()).value();
   std::size_t count = 0;
   storage->scan({"bob", "c"}, 0, 0ms, [&](const Entry& entry) {
