@@ -157,7 +157,7 @@ Result<json, Error> read_export(std::string_view text) {
     return Fail(invalid_export_error("unrecognized format or truncated file"));
   }
   if (document["v"] != store::Database::kSchemaVersion &&
-      document["v"] != store::Database::kSchemaVersionWithNewFormats)
+      document["v"] != store::Database::kSchemaVersionMin)
     return Fail(Error{Errc::kVersion, "the backup was created by an incompatible version",
                       "restore it with the version of ginnel that wrote it"});
   const json checksum = document["checksum"];
@@ -365,11 +365,7 @@ Result<std::string, Error> export_node(const store::StatePaths& paths,
   const auto metadata = read_intact(store::Database(paths.state / store::kMetadataFile),
                                     "restart the hub, which then recovers it from the other nodes");
   if (!metadata) return Fail(metadata.error());
-  static_assert(store::Database::kNewFormatsRecord == node::kNewFormatsRecord);
-  const int version = records->contains(node::kNewFormatsRecord)
-                          ? store::Database::kSchemaVersionWithNewFormats
-                          : store::Database::kSchemaVersion;
-  json document{{"v", version},
+  json document{{"v", store::Database::kSchemaVersion},
                 {"kind", kKind},
                 {"config", *config},
                 {"files", *files},

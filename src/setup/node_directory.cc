@@ -135,8 +135,6 @@ Result<NodeSummary, Error> write_node_directory(const StatePaths& paths, const I
     if (auto put = store_firewall_default(*store, true); !put) return Fail(put.error());
   }
   if (founder && founder->admin_key) {
-    if (auto put = store->put(node::kNewFormatsRecord, ByteVector{std::byte{1}}); !put)
-      return Fail(put.error());
     const records::RecordPtr level = node::bootstrap_level(*founder);
     if (auto put = store->put(node::row_name(*level), level->bytes()); !put)
       return Fail(put.error());

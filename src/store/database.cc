@@ -24,8 +24,6 @@ void insert_records(SqliteConnection& db, const Records& records) {
       db.execute("DELETE FROM records WHERE name = CAST(? AS TEXT)", {bytes_of(name)});
       continue;
     }
-    if (name == Database::kNewFormatsRecord)
-      db.execute("PRAGMA user_version = " + std::to_string(Database::kSchemaVersionWithNewFormats));
     db.execute("REPLACE INTO records VALUES (CAST(? AS TEXT), ?, ?)",
                {bytes_of(name), value, record_checksum(name, value)});
   }
@@ -35,7 +33,7 @@ void insert_records(SqliteConnection& db, const Records& records) {
 Result<void, Error> check_schema(SqliteConnection& db, const std::filesystem::path& file) {
   const std::string found = db.execute("PRAGMA user_version");
   const std::string expected = std::to_string(Database::kSchemaVersion);
-  if (found == std::to_string(Database::kSchemaVersionWithNewFormats)) return {};
+  if (found == std::to_string(Database::kSchemaVersionMin)) return {};
   if (!db.ok() || found == expected || found == "0") return {};
   return Fail(Error{Errc::kVersion,
                     file.string() + " has schema version " + found + ", not " + expected,
@@ -88,6 +86,9 @@ Result<void, Error> Database::commit(const Records& records, int busy_timeout_ms
   db.execute("PRAGMA synchronous = EXTRA");  // with FULL, a power loss can undo the last commit
   db.execute("BEGIN IMMEDIATE");
   if (auto checked = check_schema(db, path_); !checked) return checked;
+  // Release 0.3 takes a record that it cannot read for corruption, but refuses a later version.
+  if (db.execute("PRAGMA user_version") == std::to_string(kSchemaVersionMin))
+    db.execute("PRAGMA user_version = " + std::to_string(kSchemaVersion));
   insert_records(db, records);
   db.execute("COMMIT");
   if (!db.ok()) return Fail(db.error("write " + path_.string()));

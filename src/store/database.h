@@ -27,12 +27,9 @@ struct Snapshot {
 class Database {
  public:
   // Stored as `PRAGMA user_version`. Increment it when a table or a row's encoding changes.
-  static constexpr int kSchemaVersion = 3;
-  // State from 0.3: it takes a signed record that it cannot read for corruption. A database
-  // with the following row therefore has this version, which 0.3 refuses and leaves
-  // untouched.
-  static constexpr int kSchemaVersionWithNewFormats = 4;
-  static constexpr std::string_view kNewFormatsRecord = "new-formats";
+  static constexpr int kSchemaVersion = 4;
+  // State from 0.5 and earlier: this version has the same table and rows. A commit replaces it.
+  static constexpr int kSchemaVersionMin = 3;
   // How long to wait for another process's transaction, such as the read of a backup.
   static constexpr int kBusyTimeoutMs = 5000;
 

@@ -60,10 +60,10 @@ def test_raising_the_level(ginnel, workdir):
     refused = hub.call("level", "--raise")
     assert refused.returncode == 1 and "bob: not seen" in refused.stdout and "alice" not in refused.stdout
     assert not hub.health("E_LEVEL")
-    assert level(hub) == 1 and state_db.schema_version(alice.dir) == 3
+    assert level(hub) == 1
 
     assert "can still reach each other" in hub.run("level", "--raise", "--force")
-    wait_for("the level on the peer's disk", lambda: state_db.schema_version(alice.dir) == 4)
+    wait_for("the level on the peer's disk", lambda: state_db.find(alice.dir, "25"))
     hub.run("policy", "apply", str(policy), "--confirm")
 
 

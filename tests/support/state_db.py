@@ -31,10 +31,6 @@ def write(state_dir, name, value):
     _execute(state_dir, "REPLACE INTO records VALUES (?, ?, ?)", name, value, checksum)
 
 
-def schema_version(state_dir):
-    return _execute(state_dir, "PRAGMA user_version")[0]
-
-
 def corrupt(state_dir, name):
     """Flips one bit of the row."""
     value = bytearray(read(state_dir, name))

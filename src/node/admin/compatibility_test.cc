@@ -98,7 +98,6 @@ TEST_F(MixedReleases, ReadablePolicySupersedesAnUnreadableOne) {
   appoint("bob");
   at("bob").set_wall(now(), wall() + 200s);  // its version stays ahead of the other admin's clock
   sign_unreadable("bob", records::kind_of<records::Policy>());
-  EXPECT_TRUE(machines_["alice"]->disk.contains(kNewFormatsRecord));
   EXPECT_FALSE(reaches("alice", "bob"));
   ASSERT_TRUE(admin().apply_policy(now(), {only_from("*")}, 0s));
   wait(3s);

@@ -35,10 +35,6 @@ inline constexpr const char* kElectionStatusRecord = "election-status";
 // When the state was restored from a backup, as a record version. See EnrollmentServer.
 inline constexpr const char* kRestoredRecord = "restored";
 
-// State from 0.3: present once a record was stored that it cannot read. The driver then
-// gives the database a schema version that 0.3 refuses.
-inline constexpr const char* kNewFormatsRecord = "new-formats";
-
 // Where this node last reached its WireGuard clients.
 inline constexpr const char* kClientEndpointsRecord = "client-endpoints";
 // When the hubs last changed their addresses and keys.

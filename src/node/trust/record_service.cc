@@ -36,12 +36,6 @@ bool is_update_by_former_hub(const records::Authority& authority, const records:
                             &records::Record::signer) > 0;
 }
 
-// State from 0.3: whether it would take this record on its disk for corruption.
-bool has_new_format(const records::Record& record) {
-  return record.body.index() >= records::kind_of<records::NetworkLevel>() ||
-         records::required_level(record.body) > records::kBaseLevel;
-}
-
 // Nobody signs anything when a trial of a policy ends unconfirmed, so an unreadable one counts only
 // for as long as any node could apply it; see NetworkRules::refresh().
 std::vector<RecordPtr> critical_unreadable(const records::Authority& authority, Wall wall) {
@@ -146,8 +140,6 @@ void RecordService::commit(const Id& source) {
   bool affects_trust = false;
   for (const auto& [type, record] : authority_.take_changes()) {
     changes_.records.push_back(record);
-    if (type == kAdded && has_new_format(*record))
-      out_.store(kNewFormatsRecord, records::encode(true));
     if (type != kAudienceWidened)
       pending_ticket_ =
           out_.store(row_name(*record), type == kAdded ? record->bytes() : ByteVector());

@@ -12,6 +12,7 @@
 #include "node/testing/network.h"
 #include "runtime/engine/state_loader.h"
 #include "runtime/engine/state_writer.h"
+#include "store/sqlite_connection.h"
 #include "store/state_store.h"
 
 namespace ginnel::runtime {
@@ -349,6 +350,21 @@ TEST_F(DiskFaults, OtherSchemaVersionIsNeitherReadNorWritten) {
   sql("PRAGMA user_version = 1");
   EXPECT_EQ(load(Role::kPeer).error().code, Errc::kVersion);
   EXPECT_EQ(store_->put("pins", {}).error().code, Errc::kVersion);
+}
+
+TEST_F(DiskFaults, EarlierSchemaVersionIsReadAndReplacedByACommit) {
+  const auto version = [&] {
+    return store::SqliteConnection(database().path()).execute("PRAGMA user_version");
+  };
+  ASSERT_TRUE(store_->put("old", bytes_of("row")));
+  EXPECT_EQ(version(), "4");
+  const store::Records before = records();
+  sql("PRAGMA user_version = 3");
+  EXPECT_EQ(records(), before);
+  EXPECT_EQ(version(), "3");
+  ASSERT_TRUE(store_->put("new", bytes_of("row")));
+  EXPECT_EQ(version(), "4");
+  EXPECT_EQ(records().size(), before.size() + 1);
 }
 
 TEST(DatabaseSnapshot, IsConsistentDuringCommits) {
