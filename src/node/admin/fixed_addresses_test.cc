@@ -97,7 +97,7 @@ TEST_F(FixedAddressTest, PinOfItsHolderOutlastsTheRaiseAndARestart) {
   ASSERT_TRUE(reaches("laptop", "db"));
   wait(10s);
   const std::string row = kPinRowPrefix + id_of("db").text();
-  EXPECT_TRUE(records::decode<Pins::Entry>(machines_["laptop"]->disk[row])) << "0.4 needs this";
+  EXPECT_TRUE(Pins::parse_row(machines_["laptop"]->disk[row]).value().provenance.is_address_bound);
   stop("db");
   raise_level();
   wait(10s);

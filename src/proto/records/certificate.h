@@ -33,8 +33,8 @@ struct Provenance {
   Tenure tenure{};  // as invited; see Authority::tenure_of()
   std::uint64_t invitation_version = 0;
   std::vector<Id> predecessors{};
-  // The invitation specifies the address. Not among the fields, whose encoding 0.4 must be able to
-  // read after a rollback; see Pins.
+  // The invitation specifies the address. Not among the fields, because stored pins have their
+  // encoding, and keep this after it; see Pins.
   bool is_address_bound = false;
 
   Basis basis() const {

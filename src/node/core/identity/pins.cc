@@ -5,7 +5,9 @@
 namespace ginnel::node {
 namespace {
 
-// Follows the entry in its row if Provenance::is_address_bound is set.
+// Follows the entry in its row if Provenance::is_address_bound is set. State from 0.5 and earlier:
+// rows that were written below level 3 lack it. Such a pin is released once its address is
+// reserved, and returns with the node's certificate.
 constexpr std::byte kAddressBoundMark{1};
 
 }  // namespace
@@ -66,10 +68,7 @@ void Pins::release(Id id) {
 bool Pins::refresh(const records::Authority& authority) {
   std::vector<Id> stale;
   std::vector<Entry> renamed;
-  const bool has_new_format = !stores_bound_addresses_ && authority.has_reservations();
-  stores_bound_addresses_ |= has_new_format;
   for (const auto& [id, entry] : entries_) {
-    if (has_new_format && entry.provenance.is_address_bound) unsaved_.insert(id);
     const bool is_member = authority.check(entry.provenance) == records::Verdict::kValid &&
                            authority.permits(entry.provenance, entry.claim());
     const std::string name = authority.assigned_name(id).value_or(entry.enrolled_name);
@@ -81,7 +80,7 @@ bool Pins::refresh(const records::Authority& authority) {
   for (Entry& entry : renamed) {
     if (!holder_of_name(entry.name)) put(std::move(entry));
   }
-  return !stale.empty() || (has_new_format && !unsaved_.empty());
+  return !stale.empty();
 }
 
 const Pins::Entry* Pins::find(const Id& id) const {
@@ -99,9 +98,6 @@ std::optional<Id> Pins::holder_of(const Address& address) const {
   return it == addresses_.end() ? std::nullopt : std::optional(it->second);
 }
 
-// State for 0.4: it cannot read a row with the mark, so that is left out while a rollback is
-// possible. A pin that was loaded without it is released once its address is reserved, and returns
-// with the node's certificate.
 Pins::Rows Pins::take_unsaved() {
   Rows out;
   for (const Id& id : std::exchange(unsaved_, {})) {
@@ -109,8 +105,7 @@ Pins::Rows Pins::take_unsaved() {
     ByteVector& row = out[kPinRowPrefix + id.text()];
     if (!entry || !entry->is_verified) continue;
     row = records::encode(*entry);
-    if (stores_bound_addresses_ && entry->provenance.is_address_bound)
-      row.push_back(kAddressBoundMark);
+    if (entry->provenance.is_address_bound) row.push_back(kAddressBoundMark);
   }
   return out;
 }

@@ -85,7 +85,6 @@ class Pins {
   std::map<Address, Id> addresses_;
   std::set<Id> ephemeral_;
   std::set<Id> unsaved_;
-  bool stores_bound_addresses_ = false;  // see take_unsaved()
   PerPeerQuota<records::Hash> quota_{
       {.total = kPinnedNodesMax, .per_owner = kPinnedNodesPerInvitation}};
 };
