@@ -221,9 +221,9 @@ constexpr CodeEntry kCodes[] = {
      "`ginnel config reload`. The node then applies those rules, and the last policy that it can "
      "read."},
     {HealthCode::kLevel, "E_LEVEL", Severity::kWarning,
-     "Every node has been upgraded, but the network still uses the formats of the previous "
-     "release. Once you no longer need to roll back, run `ginnel level --raise` on a node with an "
-     "admin key. Some features and security fixes take full effect only then."},
+     "Every node has been upgraded, but the network still uses the formats of an earlier "
+     "release. Once you no longer need to roll back to that one, run `ginnel level --raise` on a "
+     "node with an admin key. Some features and security fixes take full effect only then."},
     {HealthCode::kNoNewcomers, "E_NO_NEWCOMERS", Severity::kWarning,
      "This hub could not enroll a node that had a valid token: the address range is exhausted, the "
      "node limit is reached, or the hub's own certificate is not valid. List nodes with `ginnel "

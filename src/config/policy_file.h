@@ -11,8 +11,8 @@ namespace ginnel::config {
 Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string_view path = "-",
                                               const acl::MemberLookup& lookup = {});
 
-// Begins the line with the id of the policy that a file was edited from. It is a comment, because
-// 0.4 rejects unknown keys, and differs from the one that 0.4 prints, whose files must still apply.
+// Begins the line with the id of the policy that a file was edited from. State from 0.4: its files
+// begin with "# policy ID", and must still apply, so this prefix differs.
 inline constexpr std::string_view kPolicyIdPrefix = "# policy-id: ";
 // The id in the first such line.
 std::optional<std::string> policy_file_id(std::string_view text);

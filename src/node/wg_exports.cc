@@ -105,8 +105,8 @@ struct RangeComparison {
     }
   }
 
-  // 0.4 exported only the advertised subnets of an assigned range. Such a file works until there is
-  // another one, so the upgrade alone must not make it stale.
+  // State from 0.4: its files have only the advertised subnets of an assigned range. Such a file
+  // works until there is another one, so an upgrade alone must not make it stale.
   bool has_enough_of(const Prefix& range, const PrefixList& kept,
                      const PrefixList& of_gateway) const {
     const auto is_lacking = [&](const Prefix& subnet) {

@@ -1,6 +1,6 @@
 // The default of tun.open_firewall. It is on for new nodes, but could widen the access of a node
-// that an earlier release has created. It is kept in the database, because release 0.4 rejects a
-// ginnel.toml with this key, and because that file may be read-only or managed by other tools.
+// that an earlier release has created. It is kept in the database, because ginnel.toml may be
+// read-only or managed by other tools.
 #pragma once
 #include "store/state_store.h"
 

@@ -260,7 +260,7 @@ def test_new_identity_keeps_the_default(lab, is_upgraded):
 
 def test_upgraded_node_opts_in(lab):
     hub = lab.hub
-    assert "open_firewall" not in (lab.dir / "hub/ginnel.toml").read_text(), "0.4 would reject it"
+    assert "open_firewall" not in (lab.dir / "hub/ginnel.toml").read_text(), "the default is in the database"
     lab.route(OFFICE[0])
     hub.stop()
     make_upgraded(hub)

@@ -68,7 +68,6 @@ def test_stale_file_is_refused(hub):
     hub.run("policy", "rollback")
     assert apply(cy).returncode == 0
     assert all(f"\n{name} = " in hub.run("policy", "show") for name in ("ann", "ben", "cy"))
-    assert not any(line.startswith("id") for line in cy.splitlines()), "0.4 rejects unknown keys"
     assert_stale("# a note\n  " + ann.replace("\n", "\r\n"))
     assert apply("# policy 0123abcd, signed 2026-01-01T00:00:00Z\n" + OPEN).returncode == 0, "as 0.4 prints it"
 

@@ -39,7 +39,7 @@ std::string render_level(const doc::NetworkLevel& status) {
       (is_newest ? ", the newest\n"
                  : "; this release supports level " + std::to_string(status.newest) + "\n");
   if (!is_newest && status.nodes && status.nodes->empty())
-    out += "every node is ready; `ginnel level --raise` finishes the upgrade and ends rollback\n";
+    out += "every node is ready; `ginnel level --raise` finishes the upgrade\n";
   for (const doc::SkippedAddress& skipped : status.skipped)
     out += "warning: the fixed address " + skipped.address +
            " is not reserved, because a hub has leased it to " + skipped.holder + "\n";
@@ -82,9 +82,9 @@ std::vector<Command> level_commands() {
        .run = run_level,
        .notes = "The level says which formats the network may use: 1 for those of ginnel 0.3, "
                 "2 for those of 0.4, and 3 for those of 0.5. Hubs and nodes with an admin key also "
-                "list the nodes that are "
-                "not ready. After a raise, no node can be rolled back, and nodes with an older "
-                "release are refused until they are upgraded."},
+                "list the nodes that are not ready. After a raise, nodes whose release does not "
+                "know the level are refused until they are upgraded, so none can be rolled back "
+                "to such a release."},
   };
 }
 

@@ -17,7 +17,6 @@ namespace ginnel::directory {
 // Selects entries. It is a hash, so a watch can match more than intended, but never less.
 using Key = std::uint64_t;
 inline constexpr Key kAll = 0;
-// Compatibility with 0.4: its nodes watch key 1, which must match nothing.
 inline constexpr Key kEssential = 2;  // hubs, and see Server::add_metadata_owner()
 inline constexpr Key kRelays = 3;     // peer relays
 Key id_key(const Id& id);

@@ -70,7 +70,7 @@ Insertion Authority::insert(const RecordPtr& received, std::optional<Instant> si
   if (replaced && precedence_of(record) < precedence_of(replaced)) return Insertion::kKnown;
   if (!replaced && !has_quota(entry)) return Insertion::kOverQuota;
   if (!is_envelope && !verify_signatures(record)) return Insertion::kForged;
-  // Hubs and admins also check the signature that verify_routes() skips. Those of 0.4 do, and sets
+  // Hubs and admins also check the signature that verify_routes() skips. Those of 0.5 do, and sets
   // that differ by such a record would never converge. The peer that sent it may be honest.
   const bool is_strict = self_.is_hub() || own_scope() == Audience::kHistory;
   if (is_strict && record->get_if<Routes>() && !verify_signatures(*signer_certificate(*record)))

@@ -127,7 +127,7 @@ TEST_F(ManyClients, AllWorkThroughARestartAndRevocations) {
   pass(30s);
   EXPECT_EQ(exchange_packets(), expected);
 
-  // Release 0.4 rejects a longer list. The clients beyond it must not be taken for offline.
+  // A longer list is malformed. The clients beyond it must not be taken for offline.
   const auto routes = laptop_->node->authority().current<records::Routes>(hub_->node->self().id);
   EXPECT_EQ(routes->as<records::Routes>().advertisement.online_clients.size(), 64u);
   const std::vector<PeerInfo> listed = laptop_->node->status().wg_clients(wire_.now());
