@@ -107,12 +107,6 @@ class Rollout:
                     self.jobs.restart(node)
             yield node
 
-    def raise_level(self):
-        with self.step("raising the level"):
-            self.network.hub.cli("level", "--raise")
-            for node in self.network.daemons:
-                eventually(f"{node.name} is at the new level", lambda: node.json("level")["level"] == 3)
-
     def verify_hubs(self):
         """With several hubs, the workloads would not notice that one of them is cut off."""
         hubs = {hub.name for hub in self.network.hubs}
@@ -217,20 +211,13 @@ def test_upgrade_and_roll_back(old, new, seed, workdir, exit_stack):
     assert_connected(straggler, network)
     administration.enroll(administration.guest(new), oldest_token, hub)
     rollout.verify("the last join")
-
-    refusal = hub.call("level", "--raise")
-    assert refusal.returncode and straggler.name in refusal.stdout + refusal.stderr
-    restart_with(straggler, new)
-    eventually("every node is ready", lambda: "E_LEVEL" in hub.health_codes())
-    rollout.raise_level()
-    administration.apply_policy(hub)
-    assert_connected(straggler, network)
     rollout.finish()
 
 
-def test_network_of_release_0_3_at_level_1(old, new, skew_library, private_network, workdir, exit_stack):
-    """The previous release creates networks at level 2, so this one starts from the frozen state of 0.3."""
-    state = releases.restore(releases.RELEASES_DIR / "0.3.0", Path(workdir, "network"))
+@pytest.mark.parametrize("release, first_level", [("0.3.0", 1), ("0.4.0", 2)])
+def test_network_at_an_earlier_level(old, new, release, first_level, skew_library, private_network, workdir, exit_stack):
+    """The previous release creates networks at level 3, so this one starts from the frozen state of an earlier release."""
+    state = releases.restore(releases.RELEASES_DIR / release, Path(workdir, "network"))
     now = json.loads((state / "facts.json").read_text())["time"] + 3600
     networks = {build: releases.Network(str(build.dir / "ginnel"), skew_library, state, now) for build in (old, new)}
     numbers = itertools.count()
@@ -240,7 +227,7 @@ def test_network_of_release_0_3_at_level_1(old, new, skew_library, private_netwo
         node.up(wait_online=True)
         return node
 
-    for level in (1, 2):
+    for level in (first_level, 3):
         for hub_build, peer_build in ((old, new), (new, old), (old, new)):
             hub, alice = start(networks[hub_build].node("hub")), start(networks[peer_build].node("alice"))
             guest = start(networks[peer_build].join(f"guest-{next(numbers)}", hub.invite(1)))
@@ -249,7 +236,7 @@ def test_network_of_release_0_3_at_level_1(old, new, skew_library, private_netwo
             for node in (guest, alice, hub):
                 assert json.loads(node.run("level", "--json"))["level"] == level
                 node.shut_down()
-        hub = start(networks[old].node("hub"))  # the new release would raise it to 3
+        hub = start(networks[new].node("hub"))
         hub.run("level", "--raise")
         hub.shut_down()
 
@@ -308,7 +295,8 @@ def test_files_of_the_previous_release_are_stale_only_after_a_move(old, new, use
     moved = f"{network.guest_host.addresses[0]}:7700"
     hub.cli("config", "set", "hub.public", moved)
     restart_with(hub, new)
-    assert f"phone may need a new export to set Endpoint = {moved}" in hub.cli("why", "phone")
+    need = "may need" if uses_shared_secret else "needs"  # only an admin can record the settings of an export
+    assert f"phone {need} a new export to set Endpoint = {moved}" in hub.cli("why", "phone")
     eventually("the hub warns", lambda: "E_NO_GATEWAY" in hub.health_codes())
     assert ("10.9.0.0/16" in hub.cli("wg", "export", "phone", "--keep-key")) != uses_shared_secret
     assert "new export" not in hub.cli("why", "phone")
@@ -345,8 +333,8 @@ def test_gateway_with_a_thousand_clients(old, new, workdir, exit_stack):
     for file in files[::-13]:
         use(file)
     assert states(hub)["online"] > 64
-    eventually("the previous release reads the list", lambda: states(bob) == {"online": 64, "down": 936})
-    eventually("the rest are not taken for offline", lambda: states(alice) == {"online": 64, "connecting": 936})
+    for node in (alice, bob):
+        eventually(f"{node.name} does not take the rest for offline", lambda: states(node) == {"online": 64, "connecting": 936})
     assert "known only to its gateway" in alice.cli("why", "phone-1")
     assert "new export" not in hub.cli("policy", "show")
     restart_with(hub, old)
@@ -477,6 +465,7 @@ def test_headers_and_jobs_reach_the_previous_release(api, old, workdir, exit_sta
 
 
 def test_both_releases_open_an_outbox(api, old, workdir):
+    """The previous release creates the file without the columns for headers."""
     path = Path(workdir, "outbox.db")
     script = ("import ginnel, sys\n"
               "with ginnel.Node.create('old', sys.argv[1], '127.0.0.1:0') as node:\n"
@@ -490,8 +479,8 @@ def test_both_releases_open_an_outbox(api, old, workdir):
                 assert outbox.pending == count
 
 
-@pytest.mark.parametrize("old_role, reason", [("hub", "no hub of release 0.5"), ("peer", "release before 0.5")])
-def test_copies_fall_back_to_failover(old, new, old_role, reason):
+@pytest.mark.parametrize("old_role", ["hub", "peer"])
+def test_copies_reach_the_previous_release(old, new, old_role):
     with uplink_lab(str(old.dir / "ginnel")) as lab:
         for node in (lab.bob if old_role == "hub" else lab.mesh.hubs[0], lab.alice):
             node.stop()
@@ -501,7 +490,7 @@ def test_copies_fall_back_to_failover(old, new, old_role, reason):
             node.up()
         with NumberedUdp(lab.alice, lab.bob) as udp:
             udp.wait_for_packets(100)
-            assert wait_until(lambda: reason in lab.alice.cli("why", lab.bob.name))
+            assert wait_until(lambda: "real-time packets are copied" in lab.alice.cli("why", lab.bob.name))
             lab.fail("eth0")
             lab.wait_for_states(eth0="down", eth1="active")
             udp.wait_for_packets(10)

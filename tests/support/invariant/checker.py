@@ -9,7 +9,6 @@ CONFIRMED = ("send_acked", "send_master", "request", "request_waiting")
 REJECTIONS = ("E_WOULD_BLOCK", "E_NOT_SERVED", "E_REFUSED", "E_NO_SUBSCRIBER")
 DISCONNECTIONS = ("outage", "loss", "daemon", "down", "revoked")
 CONSUMER_FAULTS = ("unsubscribed from data", "denied", "clock")
-PREVIOUS_RELEASE = "previous release"  # recorded as a fault while a node runs that release
 LEAVE_SECONDS = 3  # see Node::close()
 EXAMPLES_MAX = 2
 # What a peer may send. On a slow link, the transport adds up to two thirds in headers, probes and lost packets.
@@ -95,10 +94,6 @@ def check_repetitions(history, command, limits):
     """Neither a restart nor an outage of its producer makes a durable message run again."""
     arrivals = command.all("received")
     for first, second in zip(arrivals, arrivals[1:]):
-        # Compatibility with 0.4: adoption needs 0.5 at both ends, from the time when the message is stored.
-        if any(history.has_fault(node, command.first("call").time, second.time, (PREVIOUS_RELEASE,))
-               for node in (command.program.node, first.program.node)):
-            continue
         # A fault can have effects for some time, such as a consumer that is not listed yet.
         period = first.time - limits.discovery, second.time
         if not history.has_fault(first.program.node, *period, (*DISCONNECTIONS, *CONSUMER_FAULTS)):

@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 from support import lock_history, tcp_flow
-from support.invariant.checker import PREVIOUS_RELEASE
 from support.invariant.cluster import SUBSCRIBE_VERBS
 from support.invariant.process_cluster import WorkerProcesses
 from support.upgrade.network import eventually
@@ -202,7 +201,6 @@ class Messaging(WorkerProcesses, Workload):
         self.rng, self.mutex = rng, threading.Lock()  # the mutex guards the history and the workers
         self.flows = [(verb, *pair) for verb in self.VERBS for pair in itertools.permutations(self.nodes, 2)]
         rng.shuffle(self.flows)
-        self.release_faults = {name: contextlib.ExitStack() for name in self.members}
         for name in self.nodes:
             self._start_worker(name)
         self.repeater = Repeater(exit_stack, 0.04, self._step, itertools.cycle(self.flows))
@@ -216,9 +214,6 @@ class Messaging(WorkerProcesses, Workload):
         self._spawn(program, worker_command(node.build, program.name, mode, node), {})
 
     def _start_worker(self, name):
-        self.release_faults[name].close()
-        if self.members[name].build.name == "old":
-            self.release_faults[name].enter_context(self.fault(PREVIOUS_RELEASE, name))
         self.start(name)
         for channel in SUBSCRIBE_VERBS:
             self.subscribe(name, channel)
