@@ -18,6 +18,7 @@ nav:
   - index.md
   - Start here:
       - how-it-works.md
+      - comparison.md
       - guides/install.md
       - guides/two-hosts.md
   - Tutorials:

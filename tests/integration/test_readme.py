@@ -4,6 +4,7 @@ Each host has its own network, PID and mount namespaces, with empty /run, /var/l
 and a private overlay on /etc. A bridge connects the hosts.
 
 Blocks are identified by their first line. Each one must be listed in STEPS, or in EXEMPT with a reason.
+The web service of the guide to sockets then runs on the same installation.
 """
 import contextlib
 import os
@@ -36,9 +37,7 @@ exec sleep infinity
 """
 
 EXEMPT = {
-    "./dev demo": "covered by demo_nat and tests/packaging/quick_start.sh",
     "python3 -m venv": "covered by tests/packaging/wheel.sh",
-    "$ ginnel --dir alice ping": "an excerpt of the demo's output",
     "              hub: enrolls carol": "a diagram",
     "node.on_request(": "an excerpt; test_examples.py makes the same calls",
     "include(FetchContent)": "covered by tests/packaging/library.sh",
@@ -156,7 +155,11 @@ class Walkthrough:
         return self.hosts[name]
 
     def install(self, lines):
-        """Runs `./dev install` with the build under test in place of build/release."""
+        """Runs `./dev install` with the build under test in place of build/release.
+
+        demo_nat and tests/packaging/quick_start.sh cover the block's other commands.
+        """
+        assert lines == ["./dev demo", "./dev test", "./dev install"]
         source = os.path.join(self.workdir, "source")
         os.makedirs(os.path.join(source, "build"))
         shutil.copy(os.path.join(SOURCE_DIR, "dev"), source)
@@ -229,30 +232,28 @@ class Walkthrough:
                             {"GINNEL_DIR": host.home + "/python"})
         self.build_c()
 
-    def start_web_service(self, lines):
+    def run_web_service(self):
+        guide = (SOURCE_DIR / "docs/guides/sockets.md").read_text(encoding="utf-8")
+        (service,) = re.findall(r"^```python web >service.py\n(.*?)^```$", guide, re.M | re.S)
+        ((curl, reply),) = re.findall(r"^alice\$ (curl -s http://web/.*)\n(.*\n)", guide, re.M)
         host = self.installed
         with open(os.path.join(host.home, "service.py"), "w", encoding="utf-8") as out:
-            out.write("\n".join(lines))
+            out.write(service)
         token = self.hosts["hub"].run("ginnel invite").strip()
         host.run_in_background("/usr/bin/python3 -u service.py", {"GINNEL_TOKEN": token}).wait_for("Running on")
         host.run("ginnel wait --peer web --timeout 60")
-
-    def call_web_service(self, lines):
-        (curl,) = (line.removeprefix("alice$ ") for line in lines)
-        assert self.hosts["alice"].run(curl) == re.search(r'prints "(.*)"', curl)[1] + "\n"
+        assert self.hosts["alice"].run(curl) == reply
 
     def defer_cpp(self, _):
         """The C++ block is built by run_cpp."""
 
 
 STEPS = [  # (start of the block, handler), in execution order
-    ("./dev test", Walkthrough.install),
+    ("./dev demo", Walkthrough.install),
     ("hub$   ginnel init --hub", Walkthrough.make_network),
     ("#include <ginnel/ginnel.h>", Walkthrough.defer_cpp),
     ("find_package(ginnel REQUIRED)", Walkthrough.run_cpp),
     ("import ginnel", Walkthrough.run_python),
-    ("from aiohttp import web", Walkthrough.start_web_service),
-    ("alice$ curl", Walkthrough.call_web_service),
 ]
 UNPRIVILEGED_STEPS = 2  # the example programs are built only as root
 
@@ -278,6 +279,8 @@ def test_blocks_run(build_dir, workdir, private_network, private_mounts, user):
             matches = [lines for _, lines in code_blocks(SOURCE_DIR) if lines[0].startswith(start)]
             assert len(matches) == 1, f"expected one block that starts with {start}"
             method(walkthrough, matches[0])
+        if not user:
+            walkthrough.run_web_service()
     finally:
         for host in walkthrough.hosts.values():
             host.close()

@@ -1,9 +1,11 @@
-"""Installs a wheel, then runs the README's hub and Python example. Needs only Python and a private network.
+"""Installs Ginnel with pip, then runs the README's hub and Python example. Needs a private network.
 
-usage: python3 -I tests/packaging/first_message.py FILE.whl        (see tests/packaging/wheel.sh)
+usage: python3 -I tests/packaging/first_message.py FILE.whl        on a host with only Python (see wheel.sh)
+       python3 -I tests/packaging/first_message.py git+URL         on a host that can compile Ginnel
 """
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -27,16 +29,18 @@ def shell(script):
 
 
 def main():
-    for program in ("nft", "ip", "systemctl", "cc", "ginnel"):
+    is_wheel = sys.argv[1].endswith(".whl")
+    for program in ("nft", "ip", "systemctl", "cc", "ginnel") if is_wheel else ("ginnel",):
         assert not shutil.which(program, path="/usr/local/bin:/usr/sbin:/usr/bin"), f"{program} is installed"
     home = os.environ["HOME"] = tempfile.mkdtemp()
-    shutil.copy(sys.argv[1], home)
+    source = shutil.copy(sys.argv[1], home) if is_wheel else sys.argv[1]
     os.chdir(home)
     Path("hello.py").write_text(readme_block("python", "Node.join"))
     os.environ["PYTHONUNBUFFERED"] = "1"
 
+    trial = readme_block("sh", "pip install . ").replace("pip install . ", f"pip install {shlex.quote(source)} ")
     start = time.monotonic()
-    session = subprocess.Popen(["bash", "-ec", readme_block("sh", ".whl")], stdout=subprocess.PIPE, text=True)
+    session = subprocess.Popen(["bash", "-ec", trial], stdout=subprocess.PIPE, text=True)
 
     def expect(wanted):
         for line in session.stdout:
@@ -47,16 +51,16 @@ def main():
 
     expect("carol chat hello")
     seconds = time.monotonic() - start
-    os.environ["PATH"] = f"{home}/venv/bin:{os.environ['PATH']}"
-    os.environ["GINNEL_DIR"] = f"{home}/bob"
+    os.environ["PATH"] = f"{home}/ginnel-trial/bin:{os.environ['PATH']}"
+    os.environ["GINNEL_DIR"] = f"{home}/ginnel-trial/bob"
     shell("ginnel msg carol 'hello carol' --channel chat --ack")
     expect("hello carol")
     print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel down"))
 
-    licenses, = Path("venv").glob("lib/*/site-packages/ginnel-*.dist-info/licenses/third-party")
+    licenses, = Path("ginnel-trial").glob("lib/*/site-packages/ginnel-*.dist-info/licenses/third-party")
     missing = [name for name in BUNDLED if not any(licenses.glob(f"{name}*"))]
     assert not missing, f"no license for {missing}"
-    print(f"from the wheel to the first message: {seconds:.1f} s (Python {sys.version.split()[0]}, UID {os.getuid()})")
+    print(f"from pip to the first message: {seconds:.1f} s (Python {sys.version.split()[0]}, UID {os.getuid()})")
 
 
 main()
