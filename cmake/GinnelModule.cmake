@@ -8,13 +8,13 @@ set(ginnel_unoptimized -O0 -Wp,-U_FORTIFY_SOURCE -fno-function-sections)
 set(ginnel_hot_options "")
 set(ginnel_cold_options $<$<CONFIG:Release>:-Os> "$<$<CONFIG:Debug>:${ginnel_unoptimized}>")
 set(ginnel_test_options ${ginnel_unoptimized} ${GINNEL_TEST_CODE_FLAGS})
+file(CONFIGURE OUTPUT empty.cc CONTENT "")
 
 # Precompiled headers pay off with Clang, which also stores their template instantiations. Each kind
 # has a second one that adds node.h and the node's shared state, whose headers take longer to parse
 # than most modules do. It must not include a component, or every edit of one would rebuild all.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND GINNEL_BUILD_TESTS)
   add_compile_options(-fPIC -pthread)  # must be equal in a precompiled header and its users
-  file(CONFIGURE OUTPUT empty.cc CONTENT "")
   foreach(kind hot cold test)
     foreach(pch pch_${kind} pch_${kind}_node)
       add_library(${pch} OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/empty.cc)
@@ -75,6 +75,34 @@ function(ginnel_module name)
   if(ARG_TESTS)
     ginnel_test(${name}_test ${node} SOURCES ${ARG_TESTS} DEPS ginnel_${name} ${ARG_TEST_DEPS})
   endif()
+endfunction()
+
+# ginnel_merge(NAME KIND MODULE...)
+# Moves the sources of the modules, where they exist, into one translation unit of the given kind.
+# The modules' targets stay, empty, and link to the new library.
+function(ginnel_merge name kind)
+  set(merged ginnel_merged_${name})
+  list(TRANSFORM ARGN PREPEND ginnel_ OUTPUT_VARIABLE modules)
+  add_library(${merged} STATIC)
+  set_target_properties(${merged} PROPERTIES OPTIMIZE_DEPENDENCIES ON)
+  ginnel_compile_as(${kind} ${merged})
+  foreach(module IN LISTS modules)
+    if(NOT TARGET ${module})
+      continue()
+    endif()
+    foreach(property SOURCE_DIR SOURCES LINK_LIBRARIES COMPILE_DEFINITIONS)
+      get_property(${property} TARGET ${module} PROPERTY ${property})
+    endforeach()
+    list(TRANSFORM SOURCES PREPEND ${SOURCE_DIR}/)
+    list(TRANSFORM LINK_LIBRARIES REPLACE "^ginnel::" "ginnel_")
+    list(REMOVE_ITEM LINK_LIBRARIES ${modules})
+    target_sources(${merged} PRIVATE ${SOURCES})
+    target_link_libraries(${merged} PRIVATE ${LINK_LIBRARIES})
+    target_compile_definitions(${merged} PRIVATE ${COMPILE_DEFINITIONS})
+    set_target_properties(${module} PROPERTIES SOURCES ${PROJECT_BINARY_DIR}/empty.cc
+      DISABLE_PRECOMPILE_HEADERS ON)
+    target_link_libraries(${module} PRIVATE ${merged})
+  endforeach()
 endfunction()
 
 # ginnel_bundle(TARGET MODULE...)

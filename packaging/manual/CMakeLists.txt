@@ -1,6 +1,7 @@
 # Manual pages and shell completions, generated from the tables behind `ginnel help`.
 add_executable(ginnel-manual manual.cc)
 target_link_libraries(ginnel-manual PRIVATE ginnel_cli)
+target_compile_options(ginnel-manual PRIVATE ${ginnel_unoptimized})
 target_compile_definitions(ginnel-manual PRIVATE GINNEL_VERSION="${PROJECT_VERSION}")
 
 add_custom_command(OUTPUT share/man/man1/ginnel.1
