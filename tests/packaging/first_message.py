@@ -57,9 +57,10 @@ def main():
     expect("hello carol")
     print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel down"))
 
-    licenses, = Path("ginnel-trial").glob("lib/*/site-packages/ginnel-*.dist-info/licenses/third-party")
-    missing = [name for name in BUNDLED if not any(licenses.glob(f"{name}*"))]
-    assert not missing, f"no license for {missing}"
+    if is_wheel:  # a build from source uses the host's libraries
+        licenses, = Path("ginnel-trial").glob("lib/*/site-packages/ginnel-*.dist-info/licenses/third-party")
+        missing = [name for name in BUNDLED if not any(licenses.glob(f"{name}*"))]
+        assert not missing, f"no license for {missing}"
     print(f"from pip to the first message: {seconds:.1f} s (Python {sys.version.split()[0]}, UID {os.getuid()})")
 
 

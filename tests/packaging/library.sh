@@ -34,10 +34,10 @@ done
 ./dev deps library
 for shared in ON OFF; do
   prefix=/opt/shared-$shared start=$SECONDS
-  cmake -B build/wheel/cmake -DGINNEL_BUILD_DAEMON=OFF -DBUILD_SHARED_LIBS=$shared >/dev/null
-  cmake --build build/wheel/cmake
+  cmake -B build/library -DGINNEL_BUILD_DAEMON=OFF -DBUILD_SHARED_LIBS=$shared >/dev/null
+  cmake --build build/library
   echo "library-only build: $((SECONDS - start)) s"
-  cmake --install build/wheel/cmake --prefix /opt/staging >/dev/null
+  cmake --install build/library --prefix /opt/staging >/dev/null
   rm -rf $prefix && mv /opt/staging $prefix # the installation must be relocatable
   [ "$(find $prefix -type f -name 'lib*.a' | wc -l)" -eq 2 ]
   consume find_package -DCMAKE_PREFIX_PATH=$prefix
@@ -49,9 +49,3 @@ for shared in ON OFF; do
 done
 consume add_subdirectory
 consume FetchContent -DBUILD_SHARED_LIBS=ON
-
-./dev deps python3-{build,setuptools,venv,wheel}
-python3 -I -m build --wheel --no-isolation --outdir build/packages
-python3 -m venv --clear /opt/venv
-/opt/venv/bin/pip install --no-index build/packages/*.whl
-/opt/venv/bin/python -I tests/packaging/consumer/main.py
