@@ -1,13 +1,4 @@
-# Debian packages must run with Debian's C++ library, and Debian has no GCC 16 for ARM or Windows.
-option(GINNEL_DISTRO_TOOLCHAIN "Accept the compilers and CMake of Debian 12 and 13" OFF)
-if("$ENV{GINNEL_DISTRO_TOOLCHAIN}" STREQUAL "ON")
-  set_property(CACHE GINNEL_DISTRO_TOOLCHAIN PROPERTY VALUE ON)
-endif()
-if(GINNEL_DISTRO_TOOLCHAIN)
-  cmake_minimum_required(VERSION 3.25...4.4)
-else()
-  cmake_minimum_required(VERSION 4.4)  # see docs/reference/platforms.md#toolchain
-endif()
+cmake_minimum_required(VERSION 4.4)  # see docs/reference/platforms.md#toolchain
 
 # Defaults for a standalone build. A parent project keeps its own settings.
 if(CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR)

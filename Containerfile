@@ -1,20 +1,27 @@
 # See docs/guides/container.md.
 ARG BASE=docker.io/library/debian:13-slim
+ARG MICROMAMBA=docker.io/mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS micromamba
 
 FROM ${BASE} AS build
 WORKDIR /src
+COPY --from=micromamba /usr/bin/micromamba /usr/local/bin/
 COPY dev ./
-COPY packaging/deps.txt packaging/
-RUN ./dev deps build busybox netbase tini
+COPY packaging/deps.txt packaging/gcc packaging/
+COPY tools/install-toolchain tools/
+RUN ./dev deps build busybox ca-certificates netbase tini \
+ && tools/install-toolchain "$(gcc -dumpmachine)"
 COPY . .
 # Parallel compile jobs (default: one per core). Allow 2 GiB of memory for each.
 ARG JOBS=""
 # The commit that `ginnel version` reports.
 ARG COMMIT=""
-RUN cmake -B build/release -G Ninja -DGINNEL_DISTRO_TOOLCHAIN=ON -DGINNEL_WITH_SYSTEMD=OFF \
-    -DGINNEL_COMMIT="${COMMIT}" \
- && cmake --build build/release --parallel "${JOBS:-$(nproc)}" \
- && cmake --install build/release --component program
+RUN export CC="$(gcc -dumpmachine)-gcc" CXX="$(gcc -dumpmachine)-g++" \
+ && packaging/stock-runtime build/runtime \
+ && cmake --preset distro -DGINNEL_WITH_SYSTEMD=OFF -DGINNEL_COMMIT="${COMMIT}" \
+ && cmake --build build/distro --parallel "${JOBS:-$(nproc)}" \
+ && cmake --install build/distro --component program
 RUN packaging/container/make-rootfs /rootfs
 
 FROM scratch

@@ -5,8 +5,6 @@ include(CheckPIESupported)
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(ginnel_compiler_minimum 22)
-elseif(GINNEL_DISTRO_TOOLCHAIN)
-  set(ginnel_compiler_minimum 12)
 else()
   set(ginnel_compiler_minimum 16)
 endif()

@@ -37,7 +37,6 @@ ginnel_module(io
     sockets/sockets_test.cc
   TEST_DEPS ginnel_io_testing)
 if(WIN32)
-  include(windows/Utf8Paths.cmake)
 endif()
 # Compiled separately because it replaces operator new.
 set_source_files_properties(linux/allocations_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

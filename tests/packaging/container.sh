@@ -28,7 +28,8 @@ ENV CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=/ccache CCACHE_UMASK=000 CCACH
     CCACHE_NOHASHDIR=1 CCACHE_COMPILERCHECK=content PATH=/usr/local/bin:/usr/sbin:/usr/bin
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends ccache
 TEXT
-  podman build --network host --build-arg BASE=localhost/base -v /ccache:/ccache -t $image .
+  podman build --network host --build-arg BASE=localhost/base --build-arg MICROMAMBA=localhost/base \
+    -v /ccache:/ccache -t $image .
   # A stand-in for the web server of the compose example.
   podman build -t docker.io/library/nginx:alpine -f - "$work/empty" <<TEXT
 FROM $image

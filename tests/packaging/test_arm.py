@@ -15,6 +15,7 @@ import pytest
 
 from support import SOURCE_DIR
 from support.container import APT, sh
+from support.daemon import start_hub
 
 # A Raspberry Pi 4 and 2.
 EMULATORS = {"arm64": "qemu-aarch64 -cpu cortex-a72", "armhf": "qemu-arm -cpu cortex-a7"}
@@ -135,6 +136,25 @@ def test_apt_repository(arch, artifact, workdir, exit_stack, monkeypatch):
     join_hub(artifact, arch, f"-L {root} {root}/usr/bin/ginnel")
     output, version = install(first)
     assert version == first, output
+
+
+@pytest.fixture
+def python_root(arch):
+    """Unpacks the module and what it depends on. Installing Python would run its scripts, which needs ARM."""
+    root = SOURCE_DIR / "build/roots/device"
+    sh(f"""{SOURCE_DIR}/tools/debian-root bookworm device 'dpkg --add-architecture {arch}; apt-get update'
+           cp {PACKAGES}/{arch}/libginnel4_*.deb {PACKAGES}/{arch}/python3-ginnel_*.deb {root}/var/cache/apt/archives
+           chroot {root} sh -ec 'cd /var/cache/apt/archives
+             {APT} install --download-only python3:{arch} ./libginnel4_*.deb
+             for package in *.deb; do dpkg -x $package /arm; done'""")
+    return root / "arm"
+
+
+def test_python_module(arch, python_root, artifact, workdir, private_network):
+    hub = start_hub(artifact("ginnel"), workdir)
+    emulated = f"{EMULATORS[arch]} -L {python_root} {python_root}/usr/bin/python3.11"
+    sh(f"GINNEL_TOKEN={hub.invite(uses=2)} {emulated} -I {SOURCE_DIR}/tests/packaging/consumer/main.py")
+    hub.shut_down()
 
 
 def test_static_archive(arch, artifact, workdir):

@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.requires("wine")]
 
 BUILD = SOURCE_DIR / "build"
 CONDA = BUILD / "mingw/conda"
-TARGET = "x86_64-w64-mingw32"
+TARGET = BUILD / "mingw/gcc/bin/x86_64-w64-mingw32"
 NON_ASCII = "Zoë 日本 🙂"  # fits no legacy code page
 # Python includes vcruntime140. The others are part of Windows.
 SYSTEM_DLLS = (r"(advapi32|api-ms-win-.*|bcrypt|crypt32|iphlpapi|kernel32|msvcrt|mswsock|ntdll|ole32|shell32|user32|"
@@ -97,7 +97,7 @@ def test_wheel_is_self_contained(workdir):
     assert licenses >= {"openssl", "libsodium", "sqlite", "libisal", "re2", "mingw-w64", "gcc-runtime"}
 
 
-@pytest.mark.parametrize("compiler, source", [(["gcc-posix"], "request.c"), (["g++-posix", "-std=c++20"], "request.cc")])
+@pytest.mark.parametrize("compiler, source", [(["gcc"], "request.c"), (["g++", "-std=c++20"], "request.cc")])
 def test_example_links_to_the_archive(wine, archive, api, hub, workdir, compiler, source):
     program = archive / f"bin/{source}.exe"
     run(f"{TARGET}-{compiler[0]}", *compiler[1:], "-static", f"-I{archive}/include", SOURCE_DIR / "examples" / source,
