@@ -8,6 +8,7 @@ function(ginnel_pytest name test)
 endfunction()
 
 ginnel_pytest(lint_rules lint/test_lint.py LABEL lint)
+ginnel_pytest(lint_new lint/test_lint_new.py LABEL lint)
 ginnel_pytest(lint_abi lint/test_abi.py LABEL lint)
 ginnel_pytest(lint_python_abi lint/test_python_abi.py LABEL lint)
 add_subdirectory(packaging)
