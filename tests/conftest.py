@@ -53,7 +53,14 @@ def skip_reason(*requirements):
     return result.stdout.strip().removeprefix("skipped: ")
 
 
+def is_selected(item):
+    """GINNEL_CASES, a list of FILE::TEST, limits each file that it names to those tests."""
+    cases = [case for case in os.environ.get("GINNEL_CASES", "").split() if case.startswith(f"{item.path.name}::")]
+    return not cases or f"{item.path.name}::{item.name}" in cases
+
+
 def pytest_collection_modifyitems(items):
+    items[:] = filter(is_selected, items)
     for item in items:
         requirements = ["root"] if item.get_closest_marker("root") else []
         requirements += [name for marker in item.iter_markers("requires") for name in marker.args]

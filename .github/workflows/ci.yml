@@ -21,9 +21,12 @@ jobs:
       options: --privileged --init  # the tests create namespaces and TUN devices
     env:
       CCACHE_DIR: /ccache
+      GINNEL_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
     steps:
       - run: apt-get update && apt-get install -y bzip2 ca-certificates git
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # the history tells which files are new, and which have changed
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -19,6 +19,7 @@ FAKES = {
     "sudo": 'echo "sudo $*"; "$@"',
     "service": ":",
     "tools/lint": '[ "$1" != --objects ] || echo continued',  # its other checks precede the build
+    "tools/lint-new": ":",
     "update-rc.d": 'echo "update-rc.d $*"',
 }
 AFTER_BUILD = ("tools/run-tests tools/fuzz tools/coverage tools/mutants tools/soak bench/run "
