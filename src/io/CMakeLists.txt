@@ -36,8 +36,6 @@ ginnel_module(io
     event_loop_test.cc file_test.cc network_state_test.cc
     sockets/sockets_test.cc
   TEST_DEPS ginnel_io_testing)
-if(WIN32)
-endif()
 # Compiled separately because it replaces operator new.
 set_source_files_properties(linux/allocations_test.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
