@@ -12,19 +12,19 @@ std::string format_rule_count(const acl::Rules& rules) {
 // watched, since /etc/hosts must follow their changes without a query.
 std::vector<directory::Key> reachable_keys(const acl::Rules& rules, const acl::Principal& self,
                                            const wire::DnsSettings& dns) {
-  using Kind = acl::PrincipalSelector::Kind;
+  using Selector = acl::PrincipalSelector::Kind;
   std::vector<directory::Key> out;
   bool reaches_all = rules.empty();
   for (const acl::Rule& rule : rules) {
     if (!acl::any_matches(rule.from, self)) continue;
     for (const acl::PrincipalSelector& to : rule.to) {
-      reaches_all |= to.kind == Kind::kAny;
-      if (to.kind == Kind::kTag) out.push_back(directory::tag_key(to.text));
-      if (to.kind == Kind::kName) out.push_back(directory::name_key(to.text));
-      if (to.kind == Kind::kId) out.push_back(directory::id_key(to.id));
-      if (to.kind == Kind::kSameOwner && !self.owner.empty())
+      reaches_all |= to.kind == Selector::kAny;
+      if (to.kind == Selector::kTag) out.push_back(directory::tag_key(to.text));
+      if (to.kind == Selector::kName) out.push_back(directory::name_key(to.text));
+      if (to.kind == Selector::kId) out.push_back(directory::id_key(to.id));
+      if (to.kind == Selector::kSameOwner && !self.owner.empty())
         out.push_back(directory::owner_key(self.owner));
-      if (to.kind == Kind::kOwner)
+      if (to.kind == Selector::kOwner)
         out.push_back(directory::owner_key(to.text.substr(acl::kOwnerPrefix.size())));
     }
   }
