@@ -36,6 +36,16 @@ def prefix(build_dir, workdir, monkeypatch):
     return Path(workdir, "prefix")
 
 
+@pytest.mark.parametrize("name", ["ginnel", "lib/libginnel.so", "lib/libginnel-memberlist.so"])
+def test_a_process_has_one_cxx_runtime(build_dir, name):
+    """A copy of these would have other state than the library that the rest of the process uses."""
+    symbols = subprocess.check_output(["nm", "--defined-only", "--demangle", build_dir / name], text=True)
+    stateful = ["__cxa_get_globals", "std::terminate()", "std::locale::classic()", "std::ios_base::Init::Init()",
+                "std::_V2::system_category()", "operator new(unsigned long)"]
+    assert "ginnel::" in symbols
+    assert [symbol for symbol in stateful if f" {symbol}\n" in symbols] == []
+
+
 def test_demo(prefix, monkeypatch):
     # The demo runs the program next to it, and itself needs the compiler's library.
     shutil.copy(SOURCE_DIR / "build/debug/ginnel-demo", prefix / "bin")
