@@ -86,9 +86,11 @@ bob$ for unit in ginnel ginnel@lab; do [ /proc/$(systemctl show -P MainPID $unit
 alice$ ginnel ping bob --until-direct   # after a moment
 alice$ touch done && test -s pause      # after a moment
 """
+STATIC_DEPENDENCIES = "libisal-dev libre2-dev libsodium-dev libsqlite3-dev libssl-dev libtomlplusplus-dev"
 LIBRARIES = f"""
 bob$ {APT} install ./libginnel4_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
 bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --build b
+bob$ {APT} install {STATIC_DEPENDENCIES} && cc hello.c $(pkg-config --cflags --libs ginnel-static)
 bob$ ginnel sub chat -n 2   # until ^C
 carol chat hello
 dave chat hello
@@ -146,7 +148,7 @@ def start_lab(workdir, exit_stack, *downloads):
 
 def test_package_lifecycle(workdir, exit_stack, monkeypatch):
     monkeypatch.setattr(guides, "SECONDS", 300)  # apt installs a compiler
-    runner = start_lab(workdir, exit_stack, "nftables", "g++", "cmake", "make")
+    runner = start_lab(workdir, exit_stack, "nftables", "g++", "cmake", "make", STATIC_DEPENDENCIES)
     print("the static program runs in a root without libraries: " + sh(f"chroot {workdir} /bin/ginnel version"))
     write_files(runner.workdir, PACKAGES)
 
