@@ -21,7 +21,7 @@ jobs:
       options: --privileged --init  # the tests create namespaces and TUN devices
     env:
       CCACHE_DIR: /ccache
-      GINNEL_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+      GINNEL_BASE: ${{ github.event.pull_request.base.sha }}
     steps:
       - run: apt-get update && apt-get install -y bzip2 ca-certificates git
       - uses: actions/checkout@v4

@@ -155,6 +155,63 @@ def test_only_the_changed_modules_are_built_and_tested(tmp_path, project):
     assert project("test", "changed", "no-such-commit").returncode != 0
 
 
+@pytest.mark.requires("cmake", "git", "ninja", "pytest")
+def test_a_feature_runs_one_case_unless_it_has_changed(tmp_path, project):
+    suite = """
+        import helpers{}
+        def test_first(): print("ran", __name__, "first", file=helpers.LOG)
+        def test_second(): print("ran", __name__, "second", file=helpers.LOG)"""
+    features = """
+        [a]
+        case = "a::test_second"
+        suites = "a more"
+        sources = "src"
+        [b]
+        case = "b::test_first"
+        suites = "b"
+        sources = "src/b\""""
+    write_files(tmp_path, {
+        ".gitignore": "build\nccache\n__pycache__\n",
+        "CMakeLists.txt": f"""
+            cmake_minimum_required(VERSION 3.25)
+            project(tiny NONE)
+            enable_testing()
+            foreach(name a b more)
+              add_test(NAME integration_${{name}} COMMAND env PYTHONPATH={TESTS_DIR} {sys.executable} -m pytest
+                -p conftest -p no:cacheprovider ${{CMAKE_SOURCE_DIR}}/tests/test_${{name}}.py)
+            endforeach()""",
+        "tests/features.toml": features,
+        "tests/helpers.py": 'LOG = open("log", "a", buffering=1)',
+        "tests/test_a.py": suite.format(""),
+        "tests/test_b.py": suite.format("  # and support.nat"),
+        "tests/test_more.py": suite.format(""),
+        "src/b/b.cc": ""})
+    commit = "git add -A && git -c user.name=a -c user.email=a@example.com commit -qm change"
+    execute(tmp_path, "sh", "-c", f"git init -qb main && {commit}")
+
+    def tested_after(changed):
+        write_files(tmp_path, {changed: "# changed", "build/debug/log": ""})
+        result = project("test", "features", "HEAD")
+        assert result.returncode == 0, result.stdout
+        execute(tmp_path, "sh", "-c", commit)
+        return sorted(re.findall(r"ran test_(.*)", (tmp_path / "build/debug/log").read_text()))
+
+    assert tested_after("src/b/b_test.cc") == ["a second", "b first"]
+    assert tested_after("src/b/b.cc") == tested_after("tests/support/nat.py") == ["a second", "b first", "b second"]
+    assert tested_after("src/new/new.cc") == ["a first", "a second", "b first", "more first", "more second"]
+    write_files(tmp_path, {"tests/features.toml": features.replace(" more", "").replace("src/b", "src/moved")})
+    output = project("test", "features", "HEAD").stdout
+    assert "no feature has the suite more" in output and "src/moved does not exist" in output
+
+
+def test_the_source_distribution_has_what_cmake_reads(tmp_path):
+    name = execute(tmp_path, sys.executable, "-Bc", "import backend; print(backend.build_sdist('.'))",
+                   PYTHONPATH=SOURCE_DIR / "packaging/wheel").stdout.strip()
+    shutil.unpack_archive(tmp_path / name, tmp_path)
+    result = execute(tmp_path, "cmake", "-G", "Ninja", "-S", name.removesuffix(".tar.gz"), "-B", "build")
+    assert result.returncode == 0, result.stdout
+
+
 def run_tests(tmp_path, pattern, **variables):
     (tmp_path / "CTestTestfile.cmake").write_text(f"""
         add_test(unbuilt no-such-program)
