@@ -134,7 +134,7 @@ def losses(results: Results) -> list[Comparison]:
                    f"{pause['Ginnel, s']} s", f"{pause['MPTCP, s']} for MPTCP"),
         Comparison("Bytes on the wire per byte of a voice call", "ordinary-traffic",
                    *wire_bytes("Voice"), is_headline=True),
-        Comparison("Bytes on the wire per byte of 4-byte readings, at one per second", "ordinary-traffic",
+        Comparison("Bytes on the wire per byte of 4-byte readings, one per second to each of 12 peers", "ordinary-traffic",
                    *wire_bytes("Telemetry to 12 peers")),
         Comparison("The traffic of an idle node with one hub", "fleet", f"{idle} B/s", f"{nebula} for Nebula"),
         Comparison("A request and its reply", "messaging",
