@@ -30,7 +30,7 @@ option(GINNEL_BUILD_SIM "Build the network simulator (ginnel::sim)" OFF)
 option(GINNEL_BUILD_TOOLS "Build the demo and the link emulator" OFF)
 option(GINNEL_INSTALL "Generate install rules" ${PROJECT_IS_TOP_LEVEL})
 option(GINNEL_HARDEN "Enable compiler and linker hardening" ON)
-option(GINNEL_UNITY_BUILD "Compile each module as one translation unit" ON)
+option(GINNEL_UNITY_BUILD "Compile each module, or group of modules, as one translation unit" ON)
 option(GINNEL_FUZZ "Build the fuzz targets with libFuzzer (Clang only)" OFF)
 set(GINNEL_SANITIZE "" CACHE STRING "Argument of -fsanitize, for example address,undefined")
 

@@ -30,7 +30,7 @@ def shell(script):
 
 def main():
     is_wheel = sys.argv[1].endswith(".whl")
-    for program in ("nft", "ip", "systemctl", "cc", "ginnel") if is_wheel else ("ginnel",):
+    for program in ("nft", "ip", "systemctl", "cc", "ginnel") if is_wheel else ():
         assert not shutil.which(program, path="/usr/local/bin:/usr/sbin:/usr/bin"), f"{program} is installed"
     home = os.environ["HOME"] = tempfile.mkdtemp()
     source = shutil.copy(sys.argv[1], home) if is_wheel else sys.argv[1]
@@ -53,6 +53,7 @@ def main():
     seconds = time.monotonic() - start
     os.environ["PATH"] = f"{home}/ginnel-trial/bin:{os.environ['PATH']}"
     os.environ["GINNEL_DIR"] = f"{home}/ginnel-trial/bob"
+    assert shutil.which("ginnel") == f"{home}/ginnel-trial/bin/ginnel"
     shell("ginnel msg carol 'hello carol' --channel chat --ack")
     expect("hello carol")
     print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel down"))

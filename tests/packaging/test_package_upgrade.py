@@ -20,6 +20,8 @@ LAB = "<!-- lab: hub=hub alice=portrestricted bob=portrestricted -->"
 RULES = """
 $(addprefix override_dh_,auto_configure auto_build auto_test auto_install prep installdocs missing strip):
 	@:
+execute_after_dh_auto_install:
+	@:
 override_dh_shlibdeps:
 \tdh_shlibdeps -l/usr/lib/$(shell dpkg-architecture -qDEB_HOST_MULTIARCH)
 override_dh_builddeb:
