@@ -91,7 +91,7 @@ if(GINNEL_SANITIZE OR NOT TARGET ginnel_python)  # these need the module in the 
 endif()
 if(NOT TARGET ginnel_python)
   list(REMOVE_ITEM modules authority blocking_calls examples go headers invariant job_queue join_any_hub
-    kv_history kv_python large_network outbox policy python readme service_names sockets telemetry)
+    kv_history kv_python large_network outbox policy python readme service_names sockets stored_state telemetry)
 endif()
 
 # These saturate the CPUs, so nothing else runs at the same time.
