@@ -18,7 +18,7 @@ PROGRAM = TESTS_DIR / "integration/programs/upgrade_jobs.py"
 class Jobs(Workload):
     """An attached producer keeps sending short jobs to an attached worker, and one long job spans each step.
 
-    No job may be lost. The long one may run again only if one of the two programs or their daemons has restarted.
+    No job may be lost. The long one may run again only if the worker or its daemon has restarted.
     """
 
     def __init__(self, producer, worker, exit_stack, workdir):
@@ -74,7 +74,7 @@ class Jobs(Workload):
         self._command("flush", job, "flushed")
         assert self._times("finished")[job], f"{job} was lost in: {step.description}"
         if repeats := self._times("started")[job][1:]:
-            assert step.restarted in self.ends, f"{job} ran again in: {step.description}"
+            assert step.restarted in (self.worker.name, "worker"), f"{job} ran again in: {step.description}"
             step.incidents.append(f"the running job started again after {', '.join(f'{t - start:.1f} s' for t in repeats)}")
 
     def progress(self):
