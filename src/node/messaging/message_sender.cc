@@ -275,6 +275,9 @@ Result<void, Channels::SendError> MessageSender::transmit(Instant now, Parcel& p
     if (sent) erase(parcel);
     return sent;
   }
+  // A request that is sent before the peer's epoch is confirmed can fail, and a search would take
+  // that for the answer that the consumer lacks the job.
+  if (parcel.is_job_search() && !session->is_ready()) return Fail(Channels::SendError::kWouldBlock);
   wire::ParcelHeader header{.is_transient = parcel.is_transient(),
                             .durable = parcel.durable,
                             .has_headers = !parcel.headers.empty()};
