@@ -56,7 +56,7 @@ def skip_reason(*requirements):
 def is_selected(item):
     """GINNEL_CASES, a list of FILE::TEST, limits each file that it names to those tests."""
     cases = [case for case in os.environ.get("GINNEL_CASES", "").split() if case.startswith(f"{item.path.name}::")]
-    return not cases or f"{item.path.name}::{item.name}" in cases
+    return not cases or any(f"{item.path.name}::{name}" in cases for name in (item.name, item.originalname))
 
 
 def pytest_collection_modifyitems(items):
