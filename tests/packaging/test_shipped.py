@@ -12,16 +12,9 @@ import pytest
 from support import SOURCE_DIR
 from support.daemon import start_hub
 from support.hello import check_hello
+from test_install import HELLO_PROJECT
 
 pytestmark = [pytest.mark.slow, pytest.mark.netns]
-
-PROJECT = """
-cmake_minimum_required(VERSION 3.25)
-project(hello LANGUAGES CXX)
-find_package(ginnel REQUIRED)
-add_executable(hello hello.cc)
-target_link_libraries(hello PRIVATE ginnel::ginnel)
-"""
 
 
 def run(*command, **variables):
@@ -56,7 +49,7 @@ def test_demo(prefix, monkeypatch):
 
 def test_cmake_project_with_debians_own_compiler(prefix, workdir, private_network):
     shutil.copy(SOURCE_DIR / "examples/hello.cc", workdir)
-    Path(workdir, "CMakeLists.txt").write_text(PROJECT)
+    Path(workdir, "CMakeLists.txt").write_text(HELLO_PROJECT)
     run("cmake", "-S", workdir, "-B", f"{workdir}/build", f"-DCMAKE_PREFIX_PATH={prefix}", CXX="/usr/bin/g++")
     run("cmake", "--build", f"{workdir}/build")
     hub = start_hub(str(prefix / "bin/ginnel"), workdir)
