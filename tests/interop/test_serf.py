@@ -171,10 +171,12 @@ def test_plain(lab):
     lab.converge(dead | {"g2": "left", "s4": "left"}, SPREAD_SECONDS)
     step("force-leave turns failed into left for both")
 
-    serfs[2].start(join=serfs[0], protocol=4, compress=False, tags=["role=p4"])
+    # A serf that starts while others return can miss their joins; see repeat_lost_joins().
     ours[2].start(join=serfs[0])
-    serfs[1].start(join=serfs[0], protocol=3, tags=["role=p3"])
     ours[1].start(join=serfs[0], tags=["zone=b", "role=web"])
+    lab.converge(everyone | {"s3": "left", "s4": "left"}, JOIN_SECONDS, lambda _, name: name in ("s3", "s4"))
+    serfs[2].start(join=serfs[0], protocol=4, compress=False, tags=["role=p4"])
+    serfs[1].start(join=serfs[0], protocol=3, tags=["role=p3"])
     lab.converge(everyone, JOIN_SECONDS)
     step("restarted members are alive again")
 

@@ -2,6 +2,7 @@
 
 Members use fixed ports on 127.0.0.N, so this needs a private network namespace.
 """
+import itertools
 import json
 import os
 import signal
@@ -186,8 +187,21 @@ class GossipLab:
 
         def converged():
             seen["views"] = {m.name: m.view() for m in self.running()}
+            self.repeat_lost_joins(seen["views"], expected)
             return not differences()
         wait_within(differences, seconds, converged, 0.2)
+
+    def repeat_lost_joins(self, views, expected):
+        """Works around a race between two serf agents, in which Ginnel has no part.
+
+        Serf takes a departed member in a push/pull for a leave intent with the next Lamport time. If that
+        member has just returned with the same time, it stays "leaving" until it joins again.
+        """
+        serfs = [member for member in self.running() if isinstance(member, Serf)]
+        for viewer, member in itertools.permutations(serfs, 2):
+            entry = views.get(viewer.name, {}).get(member.name)
+            if entry and entry[1] == "leaving" and expected.get(member.name) == "alive":
+                member.rpc("join", viewer.address)
 
 
 def step(text, start=[time.monotonic()]):
