@@ -1,4 +1,5 @@
 """Hosts with several addresses: floating IPs, endpoint lists, routers without hairpinning, NAT64 and changing names."""
+import fcntl
 import ipaddress
 import os
 import select
@@ -60,13 +61,18 @@ def network(ginnel, workdir, exit_stack):
 
 
 def set_hosts(node, lines):
-    with open(node.hosts, "w", encoding="ascii") as file:
+    """The daemon edits and reads the file too, so this takes its lock, and never leaves the file empty."""
+    with open(node.hosts, "r+", encoding="ascii") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
         file.write(f"127.0.0.1 localhost\n{lines}\n")
+        file.truncate()
 
 
 def assert_pings(source, address):
     """Needs several replies in a row, since only the first packets of a session bypass the data plane."""
-    assert wait_until(lambda: " 3 received" in source.ns.run("ping", "-c3", "-i0.1", "-W1", address, check=False))
+    def ping():
+        return source.ns.run("ping", "-qc3", "-i0.1", "-W1", address, check=False)
+    assert wait_until(lambda: " 3 received" in ping()), ping().split("\n")[-3:]
 
 
 def online_endpoints(node):
