@@ -109,8 +109,8 @@ constexpr CodeEntry kCodes[] = {
      "another port. For the node's UDP port, that is `ginnel config set node.listen PORT`. A hub "
      "also needs the next port up."},
     {Errc::kAddressInUse, "E_ADDRESS_IN_USE", kExitFailed,
-     "The overlay's IPv4 range is already in use on the interface shown, so the overlay is "
-     "IPv6-only on this host. Free up the range and restart the node, or create the network with a "
+     "The overlay's IPv4 range is already in use on the interface shown, where it hides the "
+     "hosts that have a member's address. Free up the range, or create the network with a "
      "different --cidr. For a route, it means that the range is reachable locally, so the route is "
      "ignored."},
     {Errc::kNameClash, "E_NAME_CLASH", kExitFailed,
@@ -207,7 +207,8 @@ constexpr CodeEntry kCodes[] = {
      "Programs on this host cannot resolve the network's names. The node looks up its own name and "
      "those of the policy, as `getent ahosts` would, and queries the resolvers of split domains. "
      "Usually /etc/hosts is not writable or has another entry for the name, /etc/nsswitch.conf or "
-     "/etc/resolv.conf bypasses Ginnel, or a resolver is down."},
+     "/etc/resolv.conf bypasses Ginnel, a resolver is down, or the kernel cannot redirect the "
+     "queries for split domains."},
     {HealthCode::kExpiresSoon, "E_EXPIRES_SOON", Severity::kWarning,
      "A certificate expires within 14 days, usually because its node has been offline for weeks. "
      "The node renews it as soon as it reaches a hub. `ginnel nodes` shows the dates, `ginnel "
@@ -263,10 +264,11 @@ constexpr CodeEntry kCodes[] = {
      "The kernel refuses the congestion control BBR, so the TCP fallback is slow on a lossy link. "
      "Run `modprobe tcp_bbr`, and list that module in /etc/modules-load.d."},
     {HealthCode::kHostsReadOnly, "E_HOSTS_READ_ONLY", Severity::kWarning,
-     "Without systemd-resolved, peer names are published in /etc/hosts, which is not writable. "
+     "Peer names are published in /etc/hosts, which is not writable. "
      "Make it writable, or set dns.names = \"off\" and use addresses."},
     {HealthCode::kLeftovers, "E_LEFTOVERS", Severity::kWarning,
-     "A killed node left entries in /etc/hosts that may now point to the wrong host. Running "
+     "A node whose device is gone left entries in /etc/hosts that may now point to the wrong host. "
+     "Running "
      "`ginnel up`, `down`, `leave` or `doctor --fix` as root removes them."},
     {HealthCode::kUplink, "E_UPLINK", Severity::kWarning,
      "An interface with a default route reaches no hub, or the only ones left must not be used. "

@@ -10,12 +10,16 @@
 #include "daemon/api/control_socket.h"
 #include "daemon/api/node_web_ui.h"
 #include "daemon/heap_trim.h"
+#include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/nftables.h"
 #include "daemon/log/log.h"
 #include "daemon/ports/port_streams.h"
 #include "daemon/ports/proxy_names.h"
+#include "daemon/routing/stopped_host.h"
+#include "daemon/systemd/systemd.h"
 #include "daemon/tun/forwarding_plane.h"
 #include "io/clock.h"
+#include "io/file.h"
 #include "io/linux/cores.h"
 #include "io/linux/local_socket.h"
 #include "io/linux/pages.h"
@@ -25,14 +29,12 @@
 #include "local_api/status/responses.h"
 #include "local_api/status/subjects.h"
 #include "node/reporting/status_view.h"
-#include "proto/records/codec.h"
 #include "runtime/engine/host_network.h"
 
 namespace ginnel::daemon {
 namespace {
 
 constexpr std::string_view kVersion = GINNEL_VERSION;
-constexpr const char* kShortNamesRecord = "short-names";
 
 // State key that keeps the TUN device name stable across restarts.
 constexpr std::string_view kDeviceState = "device";
@@ -101,8 +103,6 @@ Result<void, Error> Daemon::open() {
   signals_.emplace(*std::move(signals));
   engine_.on_event([this](const node::Event& event) { handle(event); });
   watch_host();
-  if (const auto done = remove_stale_names(kHostsPath); !done)
-    spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
   // Bind first, because naming the process that occupies a port needs full privileges.
   const auto on_bound = [this] {
     auto done = drop_privileges(engine_.startup_state());
@@ -110,14 +110,14 @@ Result<void, Error> Daemon::open() {
     return done;
   };
   if (auto done = engine_.open(on_bound); !done) return done;
-  if (const auto stored = store().get(kShortNamesRecord); stored && *stored)
-    short_names_ = **stored;
   admin_.emplace(engine_);
-  overlay_dns_.open_relay();
+  overlay_dns_.open();
   if (auto done = open_tun(); !done) return done;
+  if (const auto done = remove_stale_names(kHostsPath); !done)
+    spdlog::warn("cannot remove stale hosts entries: {}", done.error().text);
   if (auto done = open_tcp_switch(); !done) return done;
   const io::Tun* const device = tun_ ? &tun_->device() : tcp_switch_->stack_device();
-  const dataplane::Families families = tun_ ? tun_->families() : dataplane::Families();
+  const dataplane::Families families{.v6 = !tun_ || tun_->has_ipv6()};
   auto plane = ForwardingPlane::start(engine_.node(), engine_.sockets(), device, families,
                                       tcp_switch_->diverter());
   if (!plane) return Fail(plane.error());
@@ -148,22 +148,22 @@ Result<void, Error> Daemon::open() {
       if (*number == SIGHUP) {
         reload_on_signal();
       } else {
-        leave();
+        stop(StopMode::kKeep);
       }
     }
   });
 }
 
-Daemon::Exit Daemon::run() {
+StopMode Daemon::run() {
   engine_.run();
   set_nft_deadline(io::now() + kNftStopTimeout);
-  // The kill switch outlives the daemon, so a change to it in the last moments must not be lost.
+  // The host's state outlives the daemon, so a change in the last moments must not be lost.
   if (network_reconciler_ && network_reconciler_->has_pending_update()) {
     network_reconciler_->stop();
     const Reconciler::Work last_pass = plan_network();
     last_pass();
   }
-  return exit_.value_or(Exit::kStop);
+  return exit_.value_or(StopMode::kKeep);
 }
 
 void Daemon::after_lookup(node::Lookup lookup, const std::function<void()>& task) {
@@ -208,9 +208,10 @@ void Daemon::reload_on_signal() {
 
 Result<void, Error> Daemon::open_tun() {
   const config::Config& config = engine_.config();
-  const PersistentDevice persistent(store().directory());
+  const store::StateStore& store = engine_.startup_state().store;
   if (config.tun.enable == config::TunEnable::kNo) {
-    (void)persistent.release(DeviceRemoval::kAlways);
+    (void)clean_up_host(store.directory());
+    io::remove_file(store.directory() / store::kSavedScopeFile);
     return {};
   }
   if (config.tun.require_firewall && !is_nft_installed() && !relies_on_tun(engine_)) {
@@ -219,7 +220,6 @@ Result<void, Error> Daemon::open_tun() {
                                "config set tun.require_firewall false"});
   }
   TunLinkOptions options;
-  if (!node().self().is_ephemeral) options.persistence = persistent;
   options.addresses = node().self().addresses;
   options.overlay_v4 = engine_.startup_state().identity.enrollment.cidr;
   for (const config::WireguardPeer& peer : config.wireguard_peers) {
@@ -228,12 +228,14 @@ Result<void, Error> Daemon::open_tun() {
   options.queues = engine_.queues();
   options.yields_to_lan = !config.routes.kill_switch;
   options.mtu_bytes = tun_mtu(config);
-  const store::StateStore& store = engine_.startup_state().store;
   if (const auto name = store.get(kDeviceState); name && *name)
     options.name = as_string_view(**name);
+  if (!node().self().is_ephemeral) options.persistence.emplace(store.directory(), options.name);
   auto tun = TunLink::open(options);
   if (!tun) return on_tun_unavailable(tun.error());
   tun_ = *std::move(tun);
+  // systemd-resolved ignores a link without a carrier, and would ask the LAN for split domains.
+  if (tun_->is_persistent()) systemd::store_descriptor(tun_->device().descriptor());
   for (const Error& range : tun_->skipped_ranges()) {
     spdlog::warn("{} [{}]", range.text, code_name(range.code));
   }
@@ -244,12 +246,12 @@ Result<void, Error> Daemon::open_tun() {
 
 Result<void, Error> Daemon::on_tun_unavailable(Error error) {
   if (config().tun.enable == config::TunEnable::kYes) return Fail(std::move(error));
-  if (uses_kill_switch(engine_)) {
-    const auto blocked = kill_switch_.block(KillSwitch::Purpose::kConnect, config(),
-                                            engine_.startup_state().get_environment);
-    if (!blocked) return Fail(std::move(error));
-    error.text += kKillSwitchNote;
-  }
+  if (io::has_capability(CAP_NET_ADMIN) && is_nft_installed())
+    lost_scope_ = SavedScope::read(store().directory());
+  plan_without_tun()();
+  if (uses_kill_switch(engine_) && !kill_switch_.is_intact()) return Fail(std::move(error));
+  (void)remove_tunnel(store().directory());
+  error.text += blocked_note(store().directory());
   tun_error_ = std::move(error);
   spdlog::warn("no TUN device, using userspace networking: {} [E_NO_TUN]", tun_error_->text);
   return {};
@@ -313,7 +315,9 @@ Result<void, Error> Daemon::activate_tun() {
   if (auto done = tun_->activate(); !done) return done;
   routes_->update();
   network_reconciler_->flush();
+  remove_orphaned_tables();
   if (config().dns.names) open_names();
+  name_reconciler_->update();
   name_reconciler_->flush();
   return {};
 }
@@ -321,33 +325,19 @@ Result<void, Error> Daemon::activate_tun() {
 void Daemon::open_names() {
   if (!tun_) return;
   NamePublisherOptions options;
-  options.link = tun_->device().index().value();
   options.addresses = tun_addresses();
   options.network = engine_.startup_state().identity.enrollment.network_name;
-  options.id = node().self().id;
   options.name = node().self().name;
   options.may_forward = std::bind_front(&OverlayDns::may_forward, &overlay_dns_);
   options.look_up = std::bind_front(&OverlayDns::look_up, &overlay_dns_);
   options.on_no_response = std::bind_front(&OverlayDns::handle_no_response, &overlay_dns_);
-  if (!short_names_.empty()) {
-    const auto rows = records::decode<std::vector<std::string>>(short_names_);
-    if (rows && !rows->empty())
-      options.remembered = {rows->front(), ShortNames::NameSet(rows->begin() + 1, rows->end())};
-  }
-  options.remember = [this](const ShortNames::Remembered& remembered) {
-    std::vector<std::string> rows{remembered.search_domains};
-    rows.insert(rows.end(), remembered.names.begin(), remembered.names.end());
-    short_names_ = records::encode(rows);
-    engine_.save(kShortNamesRecord, short_names_);
-  };
-  names_ = std::make_unique<NamePublisher>(loop(), options, name_sources(), *name_reconciler_);
+  names_ =
+      std::make_unique<NamePublisher>(loop(), options, overlay_dns_.sources(), *name_reconciler_);
   names_changed();
 }
 
 void Daemon::open_routes() {
   remember_assigned_exit(engine_, [this] { apply_policy(); });
-  HostJournal::undo_leftovers(store().directory());
-  if (!uses_kill_switch(engine_)) (void)kill_switch_.lift();
   reported_kill_switch_ = kill_switch_;
   if (!tun_) return;
   const auto report_route = [this](const std::string& text) {
@@ -366,8 +356,7 @@ void Daemon::on_tun_deleted() {
   if (!tun_ || exit_) return;
   spdlog::warn("restarting, because the TUN device was deleted [{}]",
                ProblemCode(HealthCode::kHostChanged).name());
-  leave();
-  exit_ = Exit::kRestart;
+  stop(StopMode::kRestart);
 }
 
 // Servers can bind to the node's new address only once the device has it.
@@ -390,7 +379,8 @@ void Daemon::sample_traffic() {
   }
   if (node().is_hub()) disk_tag_.publish(node(), engine_.disk_error().has_value());
   tun_tag_.publish(node(), is_userspace());
-  route_coverage_.check(engine_, now - started_);
+  route_coverage_.check(engine_, routes_ ? &routes_->scope() : nullptr, now - started_);
+  if (overlay_dns_.check_offline_members()) names_changed();
   if (now >= next_health_report_) {
     sample_drops();
     overlay_dns_.check_resolvers(has_dns_server());
@@ -549,15 +539,16 @@ Result<void, Error> Daemon::start_reconcilers() {
   auto names = Reconciler::start(loop(), [this] { return plan_names(); });
   if (!names) return Fail(names.error());
   name_reconciler_ = *std::move(names);
-  name_applier_.emplace(name_reconciler_->own_loop(), [this] {
-    loop().post([this] { name_reconciler_->schedule(kNamesRepairDelay); });
-  });
+  name_applier_.emplace(name_reconciler_->own_loop(), node().self().id, tun_->device().name(),
+                        tun_->device().index().value(), [this] {
+                          loop().post([this] { name_reconciler_->schedule(kNamesRepairDelay); });
+                        });
   return {};
 }
 
 Reconciler::Work Daemon::plan_network() {
   if (!exit_) set_nft_deadline(io::now() + kNftPassTimeout);
-  return [this, work = routes_ ? routes_->plan() : plan_kill_switch_without_tun()] {
+  return [this, work = routes_ ? routes_->plan() : plan_without_tun()] {
     const Reconciler::Report report = work();
     const Repair repair = kill_switch_.take_repair();
     return [this, report, repair, copy = kill_switch_] {
@@ -568,11 +559,18 @@ Reconciler::Work Daemon::plan_network() {
   };
 }
 
-Reconciler::Work Daemon::plan_kill_switch_without_tun() {
-  return [this, is_on = uses_kill_switch(engine_), settings = config(),
+Reconciler::Work Daemon::plan_without_tun() {
+  if (lost_scope_) lost_scope_->update_routes(engine_);
+  const bool is_configured = uses_kill_switch(engine_);
+  SavedScope scope = lost_scope_.value_or(SavedScope());
+  scope.uses_exit |= is_configured;
+  return [this, scope, is_configured, settings = config(),
           environment = engine_.startup_state().get_environment] {
-    (void)(is_on ? kill_switch_.block(KillSwitch::Purpose::kConnect, settings, environment)
-                 : kill_switch_.lift());
+    if (scope.addresses.empty() && !is_configured) {
+      (void)kill_switch_.lift();
+    } else if (const auto firewall = stopped_firewall(settings, environment, scope)) {
+      (void)kill_switch_.block(KillSwitch::Purpose::kConnect, *firewall, is_configured);
+    }
     return [] {};  // plan_network() reports on the kill switch
   };
 }
@@ -583,6 +581,7 @@ Reconciler::Work Daemon::plan_names() {
     return [this, report = desired ? name_applier_->apply(*desired) : NameApplier::Report()] {
       repairs_.record("peer names", report.repair);
       if (names_) names_->handle_report(report);
+      if (needs_dns_redirection() != overlay_dns_.serves_host()) names_changed();
     };
   };
 }
@@ -614,8 +613,9 @@ std::vector<std::string> Daemon::host_problems() const {
   return out;
 }
 
-void Daemon::leave() {
-  exit_ = Exit::kStop;
+void Daemon::stop(StopMode mode) {
+  // systemd's SIGTERM can follow `ginnel down`, but must end a restart.
+  if (!exit_ || exit_ == StopMode::kRestart) exit_ = mode;
   emit(NodeEvents::plain("leaving", "leaving the network", event_time()));
   engine_.leave();
 }
@@ -631,27 +631,21 @@ void Daemon::names_changed() {
 void Daemon::publish_names() {
   names_posted_ = false;
   overlay_dns_.invalidate();
+  overlay_dns_.set_serves_host(needs_dns_redirection());
   overlay_dns_.update(tun_addresses());
-  if (names_) names_->set(name_sources());
+  if (names_) names_->set(overlay_dns_.sources());
 }
 
-NameTable::Sources Daemon::name_sources() const {
-  NameTable::Sources sources = overlay_dns_.sources();
-  for (auto& [name, member] : sources.members) member.addresses = tun_->reachable(member.addresses);
-  std::erase_if(sources.overlay,
-                [&](const Prefix& range) { return tun_->reachable({range.address}).empty(); });
-  return sources;
+// /etc/hosts cannot express a split domain, whose queries would go to the LAN.
+bool Daemon::needs_dns_redirection() const {
+  return names_ && names_->uses_hosts_file() && !node().dns().split.empty();
 }
 
 void Daemon::publish_name(const Id& peer) {
   const auto changed = overlay_dns_.update_peer(peer);
   if (!changed) return names_changed();
   if (!names_) return;
-  for (const std::string& name : *changed) {
-    auto member = overlay_dns_.member(name);
-    if (member) member->addresses = tun_->reachable(member->addresses);
-    names_->set_member(name, std::move(member));
-  }
+  for (const std::string& name : *changed) names_->set_member(name, overlay_dns_.member(name));
 }
 
 void Daemon::log(const node::Notice& notice) {
@@ -720,7 +714,7 @@ DaemonInfo Daemon::status_info(Nanoseconds delay) const {
     out.conflicts.push_back(*std::move(names));
   if (names_) out.names_error = names_->resolution_error();
   if (!out.names_error) out.names_error = overlay_dns_.resolver_error();
-  if (!out.names_error && names_) out.names_error = names_->split_domain_error();
+  if (!out.names_error) out.names_error = overlay_dns_.redirection_error();
   if (routes_) {
     out.route_problems = routes_->problems();
     out.broken_routes = routes_->broken();

@@ -49,9 +49,8 @@ class Daemon final : HostView, DaemonControl {
   // Errors: kPortBusy, kAddressInUse, kPermission, kAlreadyRunning, kFile, kNoTun (tun.enable =
   // "yes").
   Result<void, Error> open();
-  // The caller is to replace a daemon whose TUN device was deleted.
-  enum class Exit : std::uint8_t { kStop, kRestart };
-  Exit run();
+  // Leaves the host's network as it is. The caller is to carry out the result.
+  StopMode run();
 
  private:
   // HostView
@@ -74,7 +73,7 @@ class Daemon final : HostView, DaemonControl {
   Result<std::string, Error> web_ui_url() const override;
   void after_lookup(node::Lookup lookup, const std::function<void()>& task) override;
   Result<config::ReloadPlan, Error> reload() override;
-  void leave() override;
+  void stop(StopMode mode) override;
 
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }
@@ -102,11 +101,10 @@ class Daemon final : HostView, DaemonControl {
   void log_start() const;
   Result<void, Error> start_reconcilers();
   Reconciler::Work plan_network();
-  Reconciler::Work plan_kill_switch_without_tun();
+  Reconciler::Work plan_without_tun();
   Reconciler::Work plan_names();
   void report_host_change(const std::string& text);
   std::vector<std::string> host_problems() const;
-  NameTable::Sources name_sources() const;
   void add_route_problems(DaemonInfo& info) const;
   void add_resolver_problems(DaemonInfo& info) const;
   void open_names();
@@ -115,6 +113,7 @@ class Daemon final : HostView, DaemonControl {
   Result<void, Error> activate_tun();
   void names_changed();
   void publish_names();
+  bool needs_dns_redirection() const;
   void publish_name(const Id& peer);
   void reload_on_signal();
 
@@ -140,7 +139,8 @@ class Daemon final : HostView, DaemonControl {
   io::Alarm memory_alarm_;
   EtcdBackend etcd_{engine_};
   std::optional<Error> tun_error_;
-  std::optional<Exit> exit_;  // set while leaving
+  std::optional<SavedScope> lost_scope_;  // set if the node has had a TUN device, but has none now
+  std::optional<StopMode> exit_;          // set while leaving
   // There are two, so that a hung systemd-resolved cannot delay a repair of the firewall.
   std::unique_ptr<Reconciler> network_reconciler_;  // null if tun.enable is "no"
   std::unique_ptr<Reconciler> name_reconciler_;     // null without a TUN device
@@ -157,7 +157,6 @@ class Daemon final : HostView, DaemonControl {
   std::optional<NameApplier> name_applier_;  // belongs to name_reconciler_'s thread
   std::unique_ptr<NamePublisher> names_;     // set while a TUN device is up and dns.names is on
   bool names_posted_ = false;                // publish_names() is pending
-  ByteVector short_names_;                   // as in the database
   const std::filesystem::path socket_path_;
   std::optional<PortManager> ports_;
   std::unique_ptr<PublishedPorts> published_ports_;

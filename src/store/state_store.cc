@@ -14,7 +14,8 @@
 namespace ginnel::store {
 namespace {
 
-constexpr std::string_view kHostFiles[] = {kHostJournalFile, kKillSwitchFile, kAssignedExitFile};
+constexpr std::string_view kHostFiles[] = {kHostJournalFile, kKillSwitchFile, kSavedScopeFile,
+                                           kAssignedExitFile};
 constexpr std::size_t kStateBytesMax = std::size_t{16} << 20;
 
 bool is_key(std::string_view name) { return name.ends_with(".key"); }

@@ -20,6 +20,7 @@ inline constexpr std::string_view kDatabaseFile = "state.db";
 // The daemon's files that describe and protect the host. They survive a change of identity.
 inline constexpr std::string_view kHostJournalFile = "host-changes";
 inline constexpr std::string_view kKillSwitchFile = "kill-switch.nft";
+inline constexpr std::string_view kSavedScopeFile = "tunnel-scope";
 inline constexpr std::string_view kAssignedExitFile = "assigned-exit";
 
 // Accepts 1 to 64 characters from a-z, 0-9, ".", "_" and "-", starting with a letter.

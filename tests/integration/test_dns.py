@@ -1,7 +1,6 @@
 """Peer name resolution through /etc/hosts, on a host without systemd-resolved.
 
-Peers resolve by their short names, except those named `wpad` or after a host in the DNS search domain. These
-resolve only by their fully qualified names.
+A member's name resolves to that member, whatever the host's DNS server says, and that server is never asked.
 """
 import contextlib
 import json
@@ -11,7 +10,6 @@ import socket
 import struct
 import subprocess
 import threading
-import time
 
 import pytest
 
@@ -39,8 +37,6 @@ def build_response(query):
 class CorporateDns:
     """A DNS server that binds the wildcard address on port 53, as dnsmasq does."""
 
-    delay = 0.0
-
     def __init__(self):
         self.queries = []
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -52,7 +48,6 @@ class CorporateDns:
             while True:
                 query, client = self.socket.recvfrom(512)
                 self.queries.append(query)
-                time.sleep(self.delay)
                 self.socket.sendto(build_response(query), client)
 
 
@@ -68,16 +63,14 @@ def join(machine, name, *invite_options):
     return machine.up(name)
 
 
-def check_wait_covers_name_resolution(machine, dns):
+def check_wait_covers_name_resolution(machine):
     machine.ginnel("hub", "config", "set", "tun.enable", "no")
     machine.ginnel("alice", "config", "set", "tun.enable", "yes")
     running = [machine.up("hub"), join(machine, "bob")]
-    dns.delay = 0.4  # checking bob's short name takes longer than 2 s
     running.append(machine.up("alice"))
     machine.ginnel("alice", "wait", "--peer", "bob")
     assert resolve("bob") == sorted(addresses_of(machine, "bob")), "bob must resolve once `wait` returns"
-    machine.ginnel("alice", "down")
-    dns.delay = 0
+    machine.ginnel("alice", "down", "--device", "remove")
     subprocess.run(["mount", "-o", "remount,bind,ro", os.path.realpath("/etc/hosts")], check=True)
     running.append(machine.up("alice"))
     wait = [machine.program, "--dir", os.path.join(machine.workdir, "alice"), "wait", "--peer", "bob", "--timeout", "1"]
@@ -115,27 +108,99 @@ def test_name_resolution(machine):
     machine.eventually(lambda: all(resolve(f"{name}.lab.ginnel.internal") ==
                                    sorted(addresses_of(machine, name)) for name in peers),
                        "all fully qualified names resolve")
-    assert resolve("intranet") == ["192.0.2.80"], "a peer must not shadow a corporate host"
+    assert resolve("intranet") == sorted(addresses_of(machine, "intranet"))
     assert resolve("wpad") == [], "a peer must not hijack proxy discovery"
     assert resolve("payroll") == sorted(addresses_of(machine, "payroll"))
-    assert not any(b"payroll" in query for query in dns.queries), "an assigned name needs no check"
+    assert not any(name in query for query in dns.queries for name in (b"payroll", b"intranet"))
     assert hosts().startswith(HOSTS + "# ginnel S"), "the block must follow the existing entries"
 
     machine.ginnel("hub", "config", "set", "dns.names", "off")
     assert machine.ginnel("hub", "config", "reload") == "changed dns.names"
     assert hosts() == HOSTS
-    dns.queries.clear()
     machine.ginnel("hub", "config", "set", "dns.names", "auto")
     hub.send_signal(signal.SIGHUP)
     machine.eventually(lambda: "alice" in hosts().split(), "SIGHUP enables names again")
     assert resolve("alice") == sorted(alice_addresses)
-    assert not any(b"alice" in query for query in dns.queries), "a name is checked only once"
 
-    machine.ginnel("hub", "down")
-    assert hosts() == HOSTS, "`down` must restore the file"
+    machine.ginnel("hub", "down", "--device", "remove")
+    assert hosts() == HOSTS, "the file must be restored"
     assert hub.wait(20) == 0
     for name, peer in peers.items():
         peer.send_signal(signal.SIGTERM)
         assert peer.wait(20) == 0, name
-    check_wait_covers_name_resolution(machine, dns)
+    check_wait_covers_name_resolution(machine)
     dns.socket.close()
+
+
+def start_hub(machine, *rules):
+    machine.ginnel("hub", "init", "--hub", "--name", "hub-a", "--network", "lab", "--listen",
+                   "127.0.0.1:7700", "--public", "127.0.0.1:7700", "--cidr", "10.66.0.0/16")
+    hub = machine.up("hub")
+    if rules:
+        policy = os.path.join(machine.workdir, "policy.toml")
+        with open(policy, "w", encoding="utf-8") as file:
+            file.write(f"allow = [{', '.join(rules)}]")
+        machine.ginnel("hub", "policy", "apply", policy, "--confirm")
+    return hub
+
+
+def test_offline_members_keep_their_names_across_a_restart(machine):
+    hub = start_hub(machine, '{from = ["hub-a"], to = ["role=van"], what = ["tcp/22"]}',
+                    '{from = ["*"], to = ["*"], what = ["lock/x"]}')
+    members = {"van": ("--tag", "role=van"), "stranger": (), "assigned": ("--name", "assigned")}
+    addresses = {}
+    for name, options in members.items():
+        member = join(machine, name, *options)
+        machine.ginnel("hub", "wait", "--peer", name)
+        addresses[name] = sorted(addresses_of(machine, name))
+        member.terminate()
+        member.wait(20)
+
+    def check():
+        for name in members:
+            assert resolve(f"{name}.lab.ginnel.internal") == addresses[name]
+            assert resolve(name) == ([] if name == "stranger" else addresses[name]), "the rules decide"
+
+    check()
+    machine.ginnel("hub", "down")
+    hub.wait(20)
+    check()
+    machine.ginnel("hub", "down", "--device", "remove")
+    hub = machine.up("hub")
+    machine.eventually(lambda: resolve("assigned"), "the names are back")
+    check()
+    machine.ginnel("hub", "revoke", "van", "--yes")
+    machine.eventually(lambda: not resolve("van.lab.ginnel.internal"), "a revoked member has no name")
+    hub.terminate()
+    hub.wait(20)
+
+
+def test_names_that_the_host_needs_are_never_shadowed(machine):
+    with open("/etc/hosts", "a", encoding="ascii") as file:
+        file.write("192.0.2.9 nas\n")
+    hub = start_hub(machine)
+    machine.ginnel("hub", "down")
+    hub.wait(20)
+    machine.ginnel("hub", "config", "set", "network.proxy", "http://intranet:3128")
+    running = [machine.up("hub"), join(machine, "nas", "--name", "nas"), join(machine, "intranet", "--name", "intranet")]
+    with CorporateDns().socket:
+        for name, address in (("nas", "192.0.2.9"), ("intranet", "192.0.2.80")):
+            machine.ginnel("hub", "wait", "--peer", name)
+            assert resolve(name) == [address]
+            assert resolve(f"{name}.lab.ginnel.internal") == sorted(addresses_of(machine, name))
+    for node in running:
+        node.terminate()
+        node.wait(20)
+
+
+def test_many_members_of_one_token_have_short_names(machine):
+    hub = start_hub(machine)
+    token = os.path.join(machine.workdir, "token")
+    with open(token, "w", encoding="utf-8") as file:
+        file.write(machine.ginnel("hub", "invite", "--uses", "40"))
+    names = [f"van-{number}" for number in range(40)]
+    for name in names:
+        machine.ginnel(name, "join", "--no-tun", "--name", name, "--token-file", token)
+    machine.eventually(lambda: set(names) <= set(hosts().split()), "all short names resolve")
+    hub.terminate()
+    hub.wait(20)

@@ -4,11 +4,15 @@ The laptop has systemd-resolved and an untrusted resolver on its LAN. The hub us
 the office subnet, in which dnsmasq serves corp.example.
 """
 import re
+import shutil
+import signal
 
 import pytest
 
-from support.host_lab import CAFE, EVERYTHING, EXIT_ANSWER, HUB, OFFICE, PRINTER, Lab, in_mounts_of
+from support.host_lab import CAFE, EVERYTHING, EXIT_ANSWER, HUB, LAPTOP, OFFICE, PRINTER, WEB, Lab, in_mounts_of
+from support.isolation import mount_namespace
 from support.mesh import NodeFailed
+from support.netns import call
 from support.polling import wait_for
 from support.resolved import Resolved
 from support.wireguard_go import WireGuardGo
@@ -62,6 +66,8 @@ def expect(host, query, answer):
 
 def check_all_names(lab, host, server):
     hub = f"hub.{DOMAIN}."
+    # systemd-resolved answers from /etc/hosts, which has no CNAMEs, and lists all names of an address.
+    extras = {hub, "hub.", "admin.", f"admin.{DOMAIN}.", "wiki.corp.example.", "printer."}
     for transport in TRANSPORTS:
         for query, answer in {
                 f"Printer.{DOMAIN}": ["10.1.0.9"],
@@ -79,7 +85,13 @@ def check_all_names(lab, host, server):
                 f"-x {lab.hub.addresses[1]}": [hub],
                 "-x 10.1.0.9": [f"printer.{DOMAIN}."],
                 "-x 10.1.0.25": ["mail.corp.example."]}.items():
-            expect(host, f"@{server} {transport} {query}", answer)
+            if server == "127.0.0.53" and isinstance(answer, list):
+                required = set(answer) - (set() if query.startswith("-x") else {hub})
+                wait_for(f"{query} yields {answer}", lambda: (
+                    (found := dig(host, f"@{server}", transport, *query.split())) is not None
+                    and required <= set(found) <= required | extras))
+            else:
+                expect(host, f"@{server} {transport} {query}", answer)
 
 
 def reports_missing_route(node):
@@ -208,11 +220,7 @@ def test_hosts_file(lab):
         wait_for(f"{name} resolves", lambda: address in getent(name))
     assert f"hub.{DOMAIN}" in getent(hub.addresses[0]), "an alias must not take over the reverse lookup"
     shown = laptop.cli("policy", "show")
-    assert "published in /etc/hosts" in shown and "split domains need systemd-resolved" in shown
-    assert "split domains need" not in str(laptop.status()["health"]), "it has no route to the resolver"
-    lab.route(OFFICE[0])
-    wait_for("the hub learns of it",
-             lambda: "split domains need" in str(hub.json("nodes", "--name", laptop.name)["nodes"][0]["health"]))
+    assert "published in /etc/hosts" in shown
 
     with pytest.raises(NodeFailed, match="E_DENIED"):
         laptop.cli("policy", "apply", "-")
@@ -223,7 +231,6 @@ def test_hosts_file(lab):
     assert result["changed"] and result["warnings"] == [
         "hub hides the member of the same name", "hub points to typo, which is not a known member or record"]
     wait_for("removed records disappear", lambda: not getent("git.example.com"))
-    assert "split domains need" not in str(laptop.status()["health"])
 
     hub.stop()
     with open(hub.hosts, "a", encoding="ascii") as file:
@@ -232,3 +239,69 @@ def test_hosts_file(lab):
     hub.up()
     assert "needs that name to connect" in hub.cli(
         "policy", "apply", "-", text=OPEN + 'dns.aliases."vpn.corp.example" = "hub"')
+
+
+def start_with_resolv_conf(lab, *servers):
+    """Returns a function that looks a name up as the laptop's programs do."""
+    path = lab.dir / "resolv.conf"
+    path.write_text("options timeout:1 attempts:1\n" + "".join(f"nameserver {server}\n" for server in servers))
+    enter = ["sh", "-c", f'mount --bind {path} /etc/resolv.conf && exec "$@"', "sh"]
+    laptop = lab.laptop
+    laptop.stop()
+    laptop.command = lambda *arguments: laptop.ns.command(
+        *enter, laptop.binary, "--dir", laptop.dir, *arguments, hosts=laptop.hosts)
+    laptop.up()
+    return lambda name: "".join(laptop.ns.run(*enter, "getent", "ahostsv4", name, check=False).split()[:1])
+
+
+def is_redirecting(node):
+    return "ginnel0_dns" in node.ns.run("nft", "list tables")
+
+
+@pytest.mark.parametrize("servers", [CAFE[:1], CAFE[1:], ("fe80::1%eth0", CAFE[0]), ("127.0.0.1",)], ids=" ".join)
+def test_split_domains_without_systemd_resolved(lab, servers):
+    laptop, other = lab.laptop, "192.0.2.44"
+    lab.cafe.ip([f"address add fe80::1/64 dev {lab.cafe.run('ip', 'route', 'get', LAPTOP[0]).split()[2]} nodad"])
+    cafe_log = lab.start_dnsmasq(lab.cafe, CAFE_ANSWER)
+    lab.start_dnsmasq(lab.web, other)
+    if servers == ("127.0.0.1",):  # as NetworkManager's, which binds its queries to the interface
+        lab.spawn(laptop.ns, "dnsmasq", "-k", "--conf-file=/dev/null", "--pid-file=", "--no-resolv", "--no-hosts",
+                  "--cache-size=0", f"--server={CAFE[0]}@eth0")
+    laptop.cli("config", "set", "network.hubs", f'["{HUB[0]}:7700", "vpn.corp.example:7700"]')
+    resolve = start_with_resolv_conf(lab, *servers)
+    wait_for("queries are redirected", lambda: is_redirecting(laptop))
+    assert not resolve("secret.corp.example"), "there is no route"
+    lab.route(OFFICE[0])
+    for name, answer in (("secret.corp.example", OFFICE_ANSWER), ("www.example", CAFE_ANSWER),
+                         ("vpn.corp.example", CAFE_ANSWER), ("a.apps.example.com", "10.1.0.7")):
+        wait_for(f"{name} resolves", lambda: resolve(name) == answer)
+    for transport in TRANSPORTS:
+        expect(laptop.ns, f"@{servers[-1]} {transport} secret.corp.example", [OFFICE_ANSWER])
+        expect(laptop.ns, f"@{WEB[0]} {transport} www.example", [other])
+    assert "secret" not in cafe_log.read_text() and "E_NAMES" not in str(laptop.status()["health"])
+
+    laptop.process.send_signal(signal.SIGSTOP)
+    wait_for("the hub's name needs no daemon", lambda: resolve("vpn.corp.example") == CAFE_ANSWER)
+    for end in (laptop.kill, laptop.stop):
+        end()
+        wait_for("the host has its ordinary DNS", lambda: resolve("www.example") == CAFE_ANSWER)
+        laptop.up()
+        wait_for("queries are redirected again", lambda: is_redirecting(laptop))
+    lab.hub.cli("policy", "apply", "-", text=OPEN)
+    wait_for("the redirection ends with the last split domain", lambda: not is_redirecting(laptop))
+
+
+def test_kernel_that_cannot_redirect_is_reported(lab):
+    real, picky = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "picky-nft"
+    picky.write_text(f"""#!/bin/sh
+        script=$(cat)
+        case $script in *dnat*) echo "Error: No such file or directory"; exit 1 ;; esac
+        echo "$script" | {real} "$@" """)
+    picky.chmod(0o755)
+    lab.laptop.stop()
+    with mount_namespace():
+        call("mount", "--bind", str(picky), "/usr/sbin/nft")
+        lab.laptop.up()
+    wait_for("it is reported", lambda: [entry for entry in lab.laptop.status()["health"]
+                                        if entry["code"] == "E_NAMES" and "split domains go to" in entry["text"]])
+    lab.laptop.cli("ping", "hub", "-c", "1")

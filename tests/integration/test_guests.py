@@ -41,7 +41,7 @@ def assert_isolated_from_lan(lab):
 def test_stacked_devices_and_routes_survive_every_restart(lab, queues):
     laptop = lab.laptop
     laptop.cli("config", "set", "tun.queues", str(queues))
-    laptop.cli("down")
+    laptop.cli("down", "--device", "remove")
     assert "ginnel0" not in indexes(laptop)
     laptop.up()
     unused = indexes(laptop)

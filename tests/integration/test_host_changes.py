@@ -79,7 +79,7 @@ def check_cleanup_after_crash(machine, host):
         assert "# ginnel" in hosts(), cleanup
         host.process.send_signal(signal.SIGKILL)
         host.process.wait()
-        assert "# ginnel" in hosts(), "expected stale entries after SIGKILL"
+        assert "# ginnel" in hosts(), "the names outlive the daemon"
         if cleanup == "leave --forget":
             os.remove(os.path.join(machine.workdir, "hub", "state", "root.key"))
             machine.ginnel("hub", "leave", "--forget")
@@ -87,6 +87,7 @@ def check_cleanup_after_crash(machine, host):
             host = Host(machine)
             machine.eventually(lambda: "# ginnel" in hosts(), "the new node adds its entries")
         else:
+            subprocess.run(["ip", "link", "del", "ginnel0"], check=True)
             machine.ginnel("other", "init", "--hub", "--name", "other", "--listen", "127.0.0.1:7800")
             machine.ginnel("other", "config", "set", "tun.enable", "no")
             other = machine.up("other")

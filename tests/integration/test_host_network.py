@@ -269,7 +269,7 @@ def test_firewall_precedes_the_addresses(lab):
     real, spy, seen = shutil.copy("/usr/sbin/nft", lab.dir), lab.dir / "spy-nft", lab.dir / "addresses"
     spy.write_text(f'#!/bin/sh\n[ -e {seen} ] || {shutil.which("ip")} address > {seen}\nexec {real} "$@"\n')
     spy.chmod(0o755)
-    lab.hub.stop()
+    lab.hub.cli("down", "--device", "remove")
     with mount_namespace():
         call("mount", "--bind", str(spy), "/usr/sbin/nft")
         lab.hub.up()
@@ -423,7 +423,9 @@ def test_removed_rules_never_leak(lab):
         lab.laptop.cli("config", "reload")
         assert "ginnel0" in lab.laptop.ns.run("ip", "route", "get", WEB[0])
     lab.laptop.kill()
-    lab.laptop.cli("down", "--device", "keep")  # as the systemd unit does after a crash
+    delete_rules(lab.laptop.ns)
+    assert not lab.leaks(*WEB, *PRINTER)
+    lab.laptop.cli("down")
     wait_for("without a kill switch, direct access returns", lambda: lab.leaks(*WEB) == WEB)
 
 
@@ -434,10 +436,10 @@ def test_kill_switch(lab):
     laptop.kill()
     lab.assert_blocked()
     assert "E_ADDRESS_IN_USE" not in laptop.cli("doctor", check=False), "its own device is no conflict"
-    laptop.cli("down", check=False)  # as the systemd unit does before each start
+    laptop.cli("down")
     lab.assert_blocked()
     laptop.ns.run("nft", "flush ruleset")
-    assert not lab.leaks(WEB[0]), "the route suffices for IPv4"
+    assert not lab.leaks(*WEB), "the routes suffice"
     laptop.ns.run("nft", "-f", f"{laptop.dir}/state/kill-switch.nft")
     lab.assert_blocked()
     assert_reaches(laptop.ns, *CAFE)
@@ -450,17 +452,19 @@ def test_kill_switch(lab):
     assert doctor_severity(laptop) == "warning"
     laptop.cli("down", "--unblock")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
-    assert not laptop.ns.run("nft", "list", "ruleset")
+    assert "kill_switch" not in laptop.ns.run("nft", "list", "ruleset")
     assert "table 77" not in laptop.ns.run("ip", "route", "show", "table", "all")
 
 
 def test_blocking_routes_survive_networkd_and_a_start(lab):
-    """They are the only protection if nft fails."""
+    """Without a TUN device, they are the only protection if nft fails."""
     laptop = lab.laptop
     configure(laptop, "routes.kill_switch", "true")
     lab.route(EVERYTHING[0])
-    laptop.cli("down", "--unblock")
-    laptop.cli("up", "--block-only")
+    laptop.cli("down", "--device", "remove")
+    with mount_namespace():
+        call("mount", "--bind", "/dev/null", "/dev/net/tun")
+        laptop.cli("up", "--block-only")
     routes = laptop.ns.run("ip", "-4", "route", "show", "table", "all", "type", "unreachable")
     assert "proto kernel" in routes, "systemd-networkd deletes the others when it configures a link"
 
@@ -593,7 +597,7 @@ def test_bridged_guests_keep_their_own_gateway(lab):
     assert_reaches(routed, LAPTOP[0])
     assert not lab.leaks(WEB[0], PRINTER[0], sender=routed) and not lab.leaks(WEB[0], device="br0")
     laptop.kill()
-    laptop.cli("down", "--unblock")
+    laptop.cli("down", "--device", "remove")
     assert not laptop.ns.run("nft", "list ruleset")
 
 
@@ -689,6 +693,8 @@ def test_ipv6_forwarding_stays_on_only_for_other_programs(lab):
         assert_reaches(lab.laptop.ns, PRINTER[1])
         lab.hub.ns.sysctl(settings)
         lab.hub.stop()
+        lab.hub.up()  # continues the journal
+        lab.hub.cli("down", "--device", "remove")
         assert lab.hub.ns.run("sysctl", "-n", "net.ipv6.conf.all.forwarding").strip() == expected
         lab.hub.up()
 
@@ -709,7 +715,7 @@ def test_kill_switch_without_a_tun_device(lab):
         wait_for("the kill switch is repaired", lambda: laptop.status()["exit"]["kill_switch"])
         lab.assert_blocked()
     configure(laptop, "routes.kill_switch", "false")
-    wait_for("it can be turned off", lambda: lab.leaks(*WEB) == WEB)
+    assert not laptop.status()["exit"]["kill_switch"]
     configure(laptop, "routes.kill_switch", "true")
     assert laptop.status()["exit"]["kill_switch"], "it is on again when the reload returns"
     laptop.stop()
@@ -723,6 +729,7 @@ def test_kill_switch_after_a_failed_start(lab):
 
     def reboot():
         laptop.ns.run("nft", "flush ruleset")
+        laptop.ns.ip(["link del ginnel0"])
         delete_rules(laptop.ns)
         journal.write_text("earlier-" + journal.read_text())
         wait_for("nothing is blocked", lambda: lab.leaks(*WEB) == WEB)
@@ -753,7 +760,9 @@ def test_kill_switch_after_a_failed_start(lab):
     laptop.cli("config", "set", "routes.kill_switch", "false")
     laptop.up()
     laptop.stop()
-    assert leaks_after_failed_start(config, "[syntax error") == WEB
+    assert not leaks_after_failed_start(config, "[syntax error")
+    laptop.cli("down")
+    assert lab.leaks(*WEB) == WEB, "the kill switch was last off"
 
 
 def test_kill_switch_can_be_lifted_after_a_change_of_identity(lab):

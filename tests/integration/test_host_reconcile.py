@@ -1,7 +1,4 @@
-"""After any disturbance by another program, the host returns to the desired state.
-
-A stopped daemon leaves nothing but the kill switch.
-"""
+"""After any disturbance by another program, the host returns to the desired state."""
 import contextlib
 import os
 import random
@@ -12,7 +9,7 @@ import signal
 
 import pytest
 
-from support.host_lab import CAFE, EVERYTHING, OFFICE, PRINTER, WEB, Lab, assert_reaches, configure
+from support.host_lab import CAFE, EVERYTHING, OFFICE, PRINTER, WEB, Lab, assert_reaches, configure, host_state
 from support.mesh import NodeFailed
 from support.netns import call
 from support.polling import wait_for
@@ -20,19 +17,10 @@ from support.resolved import Resolved
 
 pytestmark = pytest.mark.netns
 
-ROUTES = "ip rule; ip -6 rule; ip route show table all; ip -6 route show table all | grep 'table 77' || true"
-
 
 @pytest.fixture
 def lab(ginnel, exit_stack):
     return Lab(ginnel, exit_stack)
-
-
-def host_state(node):
-    """Omits counters, set elements and the order of tables."""
-    rules = re.sub(r"\s*elements = {[^}]*}", "", node.ns.run("nft", "--stateless", "list ruleset"))
-    routes = [line for line in node.ns.run("sh", "-c", ROUTES).splitlines() if "fe80" not in line]
-    return sorted(re.split(r"(?m)^(?=table)", rules)), sorted(routes)
 
 
 def tables(node):
@@ -46,7 +34,7 @@ def load(node, ruleset):
 @pytest.mark.requires("dbus-daemon", "busctl")
 def test_random_disturbances_are_repaired(lab, seed):
     laptop, ns = lab.laptop, lab.laptop.ns
-    laptop.cli("down")
+    laptop.cli("down", "--device", "remove")
     untouched = host_state(laptop)
     host = Resolved(lab.stack, ns, CAFE[0])
     laptop.command = lambda *arguments: host.command(laptop.binary, "--dir", laptop.dir, *arguments)
@@ -121,9 +109,10 @@ def test_random_disturbances_are_repaired(lab, seed):
         lab.assert_blocked()
     assert_reaches(ns, *PRINTER, *WEB)
     laptop.cli("down")
-    assert [name.endswith("_kill_switch") for name in tables(laptop)] == [True]
+    assert host_state(laptop) == desired
+    assert lab.hub.addresses[0] in host.run("getent", "ahosts", "hub")
+    laptop.cli("down", "--device", "remove")
     assert "ginnel" not in host.run("cat", "/etc/hosts")
-    laptop.cli("down", "--unblock")
     assert host_state(laptop) == untouched
 
 
@@ -136,7 +125,7 @@ def test_saved_rulesets_load_without_the_device(lab):
     for node in (lab.laptop, lab.hub):
         saved = "flush ruleset\n" + node.ns.run("nft", "list ruleset")
         load(node, saved)
-        node.cli("down", "--unblock")
+        node.cli("down", "--device", "remove")
         node.ns.ip(["link del docker0"])
         load(node, saved)
         node.cli("down", "--unblock")
@@ -158,7 +147,7 @@ def test_kill_switch_of_a_restored_state_directory(lab):
     shutil.copytree(state, f"{laptop.dir}-clone/state")
     laptop.ns.run(laptop.binary, "--dir", f"{laptop.dir}-clone", "down", "--unblock")
     lab.assert_blocked()
-    laptop.cli("down", "--unblock")
+    laptop.cli("down", "--device", "remove")
     shutil.move(state, state + ".old")
     shutil.copytree(state + ".old", state)
     load(laptop, saved)
@@ -196,15 +185,16 @@ def test_boot_lifts_a_kill_switch_that_was_turned_off(lab):
     laptop.cli("down")
     laptop.cli("config", "set", "routes.kill_switch", "false")
     laptop.cli("up", "--block-only")
+    assert "kill_switch" not in str(tables(laptop)) and not os.path.exists(f"{laptop.dir}/state/kill-switch.nft")
+    laptop.cli("down")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
-    assert not os.path.exists(f"{laptop.dir}/state/kill-switch.nft")
 
 
 def test_ephemeral_router_leaves_no_tables(lab):
     """Its state directory, which stores the number in the tables' names, does not exist when it starts."""
     laptop = lab.laptop
     laptop.cli("route", "add", "192.168.10.0/24")
-    laptop.cli("down")
+    laptop.cli("leave")
     shutil.rmtree(f"{laptop.dir}/state")
     laptop.environment["GINNEL_TOKEN"] = lab.hub.cli("invite", "--ephemeral", "--name", "visitor").strip()
     laptop.up()

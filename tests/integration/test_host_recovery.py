@@ -221,7 +221,7 @@ def test_native_ipv6_exposes_no_accepted_subnet_and_no_dns(lab):
 def test_kill_switch_covers_boot(lab):
     laptop, link_local = lab.laptop, "169.254.169.254"
     lab.route(*EVERYTHING)
-    laptop.cli("down", "--unblock")
+    laptop.cli("down", "--device", "remove")
     lab.cafe.ip([f"address add {link_local} dev lo"])
     laptop.ns.ip(["address flush eth0", "link set eth0 down"])
     assert laptop.json("up", "--block-only")["changed"]
@@ -240,6 +240,9 @@ def test_kill_switch_covers_boot(lab):
     assert not laptop.json("up", "--block-only")["changed"]
     configure(laptop, "routes.kill_switch", "false")
     laptop.cli("down")
+    laptop.cli("config", "set", "tun.enable", "no")
+    laptop.up()
+    laptop.stop()
     assert not laptop.json("up", "--block-only")["changed"] and not laptop.ns.run("nft", "list ruleset")
     wait_for("no process remains", lambda: not laptop.ns.pids())
 

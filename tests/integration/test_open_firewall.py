@@ -181,8 +181,9 @@ def test_exactly_what_is_served_is_open_through_random_changes(lab, seed, rounds
             hub.ns.run(f"{program}-restore", text=text)
 
     def restart(stop):
+        before = rules(hub)
         stop()
-        assert not rules(hub)
+        assert rules(hub) == (before if "ginnel0" in hub.ns.run("ip", "link") else [])
         hub.up()
 
     def change_while_killed():
@@ -205,7 +206,7 @@ def test_exactly_what_is_served_is_open_through_random_changes(lab, seed, rounds
     verify()
     saved = {program: hub.ns.run(f"{program}-save") for program in IPTABLES}
     steps = [reorder, change_while_killed, lambda: reject_tunnel(hub), lambda: restart(hub.stop),
-             lambda: restart(lambda: (hub.kill(), hub.cli("down", "--device", "keep"))),
+             lambda: restart(lambda: (hub.kill(), hub.cli("down", "--device", "remove"))),
              *(lambda name=name: toggle_twice(name) for name in state)] * rounds
     steps += [lambda: toggle(rng.choice(list(state)))] * 2 * (rounds - 1)
     for step in rng.sample(steps, len(steps)):
@@ -236,7 +237,7 @@ def test_rules_of_any_prefix_length_are_removed(lab):
     for subnet in ("10.11.0.3/32", "10.12.0.2/31", "10.13.0.0/17", "fd11::3/128", "fd12::/63"):
         hub.cli("route", "add", subnet)
         wait_for(f"{subnet} is open", lambda subnet=subnet: any(f"-d {subnet}" in rule for rule in rules(hub)))
-    hub.stop()
+    hub.cli("leave")
     assert not rules(hub)
 
 

@@ -96,25 +96,22 @@ def test_two_networks_coexist(ginnel):
 
 
 def test_range_in_use(ginnel):
-    """If the host already uses the overlay's IPv4 range, the node falls back to IPv6 only."""
+    """A subnet that is in the overlay's range at the start takes neither IPv4 nor a member's address away."""
     with networks(ginnel, PORT) as (mesh,):
         a, b = mesh.peers
-        v4, v6 = a.addresses
-        a.stop()
-        conflicting = ".".join(v4.split(".")[:2]) + ".7.1/24"
-        a.ns.ip(["link add office0 type veth peer name office1", f"address add {conflicting} dev office0",
-                 "link set office0 up"])
+        a.cli("ping", b.name, "-c", "1")
+        a.cli("down", "--device", "remove")
+        prefix = b.addresses[0].rsplit(".", 1)[0]
+        used = [node.addresses[0] for node in mesh.hubs + mesh.peers]
+        own, neighbor, *_ = (f"{prefix}.{host}" for host in range(1, 6) if f"{prefix}.{host}" not in used)
+        a.ns.ip(["link add office0 type veth peer name office1", f"address add {own}/24 dev office0",
+                 "link set office0 up", "link set office1 up"])
         a.up()
         health = [entry for entry in a.status()["health"] if entry["code"] == "E_ADDRESS_IN_USE"]
-        assert len(health) == 1 and "IPv6-only" in health[0]["text"], a.status()["health"]
-        assert not lost_pings(b, v6), "IPv6 packets are lost"
-        wait_for("the IPv4 sender gets an ICMP error",
-                 lambda: "Unreachable" in b.ns.run("ping", "-nc1", "-W2", v4, check=False))
-        print(f"  {health[0]['text']}")
-        a.ns.ip([f"address del {v6}/48 dev {device_of(a)}"])
-        wait_for("the deleted address is restored", lambda: v6 in a.ns.run("ip", "address"))
-        assert not lost_pings(b, v6), "IPv6 packets are lost after the address was restored"
-        assert v4 not in a.ns.run("ip", "address"), "the conflicting IPv4 address was added"
+        assert len(health) == 1 and "overlaps the overlay" in health[0]["text"], a.status()["health"]
+        for address in b.addresses:
+            assert not lost_pings(a, address), f"packets to {address} are lost"
+        assert "dev office0" in a.ns.run("ip", "route", "get", neighbor)
 
 
 def test_wider_route(ginnel):

@@ -74,7 +74,7 @@ def test_root_runs_another_users_node_as_that_user(machine):
     # The main thread is root while it runs nft or edits /etc/hosts.
     confined = re.compile(rf"Uid:\t{SERVICE_UID}\t{SERVICE_UID}\t.*CapPrm:\t{NET_CAPABILITIES:016x}.*NoNewPrivs:\t1", re.S)
     assert wait_until(lambda: all(confined.search(path.read_text()) for path in Path(f"/proc/{daemon.pid}/task").glob("*/status")))
-    machine.run("ginnel down; ! grep hub-a /etc/hosts")
+    machine.run("ginnel down --device remove; ! grep hub-a /etc/hosts")
     assert not machine.run("nft list ruleset; find /etc/ginnel /var/lib/ginnel /run/ginnel ! -user ginnel")
 
 

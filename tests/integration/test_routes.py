@@ -254,13 +254,13 @@ class Scenario:
         self.shop.kill()
         assert self.shop.ns.run("sh", "-c", HOST_STATE) != self.before[self.shop.ns], "kill -9 leaves changes behind"
         nodes = self.mesh.peers + self.mesh.hubs
-        for down in [node.start("down", stderr=subprocess.DEVNULL) for node in nodes]:
+        for down in [node.start("down", "--device", "remove", stderr=subprocess.DEVNULL) for node in nodes]:
             down.wait()
         for node in nodes:
             now = node.ns.run("sh", "-c", HOST_STATE)
             changed = set(now.splitlines()) ^ set(self.before[node.ns].splitlines())
             changed = [line for line in changed if not re.search("fe80:|ff00:", line)]  # added asynchronously
-            assert not changed, f"`down` did not restore the host state of {node.name}: {changed}"
+            assert not changed, f"`down --device remove` did not restore the host state of {node.name}: {changed}"
 
 
 STEPS = (Scenario.site_to_site, Scenario.reconciliation, Scenario.exit_node, Scenario.export, Scenario.wg_client,

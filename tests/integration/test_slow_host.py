@@ -84,8 +84,8 @@ def longest_turn(node):
 @pytest.mark.parametrize("is_ephemeral", [False, True])
 def test_routes_and_commands_wait_for_a_slow_firewall(lab, is_ephemeral):
     laptop = lab.laptop
-    if is_ephemeral:  # has no guard table
-        laptop.cli("down")
+    if is_ephemeral:
+        laptop.cli("leave")
         shutil.rmtree(f"{laptop.dir}/state")
         laptop.name = "visitor"
         laptop.environment["GINNEL_TOKEN"] = lab.hub.cli("invite", "--ephemeral", "--name", laptop.name).strip()
@@ -197,7 +197,7 @@ def test_ipv6_forwarding_that_another_program_enables_during_a_pass(lab):
     hub.ns.sysctl({setting: 1})
     nft.release()
     assert command.wait() == 0
-    hub.stop()
+    hub.cli("leave")
     assert hub.ns.run("sysctl", "-n", setting).strip() == "1"
 
 
@@ -209,7 +209,7 @@ def test_down_gives_up_on_a_hung_nft(lab):
     nft.wait()
     laptop.cli("down")
     assert laptop.process.wait() == 0
-    assert "ginnel" not in laptop.ns.run("nft", "list tables")
+    assert not lab.leaks(*lab.hub.addresses)
 
 
 @pytest.mark.requires("dnsmasq")

@@ -147,7 +147,7 @@ bob$ ginnel join --token-file token
 Next: ginnel up
 bob$ ginnel up && systemctl is-active ginnel && grep "^Uid:.$(id -u ginnel)" /proc/{MAIN_PID}/status
 bob$ resolvectl query -i ginnel0 hub && ping -c 1 -W 2 hub   # after a moment
-bob$ ginnel down && ! systemctl is-active ginnel && ! grep -sx ginnel /proc/*/comm && ! ip link show ginnel0
+bob$ ginnel down && ! systemctl is-active ginnel && ! grep -sx ginnel /proc/*/comm && getent hosts hub
 bob$ ginnel up && systemctl is-active ginnel
 """
 # The new domain makes the daemon call systemd-resolved during the pause.
@@ -160,14 +160,15 @@ bob$ systemctl kill -s CONT systemd-resolved
 bob$ getent hosts www.lab.example && getent hosts www.corp.example   # after a moment
 """
 USE_EXIT = f"""
+{PROBES_LEAK}
 bob$ ginnel route accept 0.0.0.0/0 --via hub   # after a moment
 {TUNNEL_WORKS}
 """
 WITHOUT_KILL_SWITCH = f"""
 {CLEAR_CAPTURE}
 {BEFORE_DAEMON}
-{PROBES_LEAK}
 {START_DAEMON}
+{NO_LEAK}
 """
 # Nothing is synced after the change, unless Ginnel does it.
 ENABLE_KILL_SWITCH = """
@@ -214,7 +215,7 @@ bob$ systemctl is-failed ginnel-kill-switch && journalctl -b -u ginnel-kill-swit
 nft failed: Error: broken
 bob$ systemctl stop hold
 bob$ journalctl -b -u ginnel   # after a moment
-cannot apply routes.kill_switch: nft failed: Error: broken
+cannot keep the tunnel's traffic off the LAN: nft failed: Error: broken
 bob$ ! ginnel status && probe && mv /root/nft /usr/sbin/nft
 {TUNNEL_WORKS}
 kill switch on
@@ -346,7 +347,7 @@ def test_booted_host(workdir, exit_stack, monkeypatch):
     runner.run(PAUSE_RESOLVED, "split DNS returns after a pause of systemd-resolved")
     runner.run(USE_EXIT, "the exit node works")
     runner.reboot()
-    runner.run(WITHOUT_KILL_SWITCH, "without the kill switch, the capture sees every probe during a boot")
+    runner.run(WITHOUT_KILL_SWITCH, "nothing leaks during a boot, even without the kill switch")
     runner.run(ENABLE_KILL_SWITCH, "the kill switch is on")
     runner.vm.cut_power()
     runner.run(CLEAR_CAPTURE, "the power fails")

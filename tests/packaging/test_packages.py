@@ -2,7 +2,7 @@
 
 PACKAGES holds the output of `./dev package`. `bob` is the Debian container, behind a NAT; `hub` and `alice` run
 the static binary. The steps use the format of support/guides.py.
-test_boot.py covers what needs a real boot, such as the kill switch.
+test_boot.py covers what needs a real kernel to boot.
 """
 import os
 import re
@@ -183,3 +183,56 @@ def test_archive_under_systemd(workdir, exit_stack):
         *(f"bob$ {line}" for line in install),
         readme_commands(),
         "bob$ systemctl is-active ginnel && getent hosts alice   # after a moment"])))
+
+
+# `bob-router` is the LAN's DNS server, and counts the packets for the overlay that it can read.
+RESOLVED_LAB = f"""
+bob$ systemctl is-active ssh   # after a moment
+bob-router$ nft 'table inet seen {{ chain c {{ type filter hook prerouting priority -400; udp dport 4444 counter; }}; }}'
+bob-router$ {{dnsmasq}} --address=/#/192.0.2.1 --log-queries 2>&1 | tee lan.log   # until ^C
+started
+hub$ ginnel init --hub --name hub --public 203.0.113.2:7700 && ginnel up && ginnel invite > token && ginnel ip | head -1 > hub.ip
+hub$ {{dnsmasq}} --address=/#/192.0.2.7   # until ^C
+started
+hub$ printf 'allow = "all"\\ndns.split."corp.example" = "%s"' $(cat hub.ip) | ginnel policy apply - --confirm
+bob$ {APT} install ./ginnel_*.deb polkitd systemd-resolved
+bob$ echo DNS=192.168.11.1 >> /etc/systemd/resolved.conf && systemctl restart dbus systemd-resolved
+bob$ ginnel join --token-file token && ginnel up
+bob$ resolvectl query secret.corp.example   # after a moment
+192.0.2.7 … ginnel0
+""".replace("{dnsmasq}", "dnsmasq -d --conf-file=/dev/null --no-resolv --no-hosts")
+PROBE = "getent hosts hub && echo secret > /dev/udp/hub/4444"
+# The daemon is held back until `go` exists.
+RESTARTS = f"""
+bob$ mkdir /etc/systemd/system/ginnel.service.d && cd /etc/systemd/system/ginnel.service.d && \
+printf '[Service]\\nExecStartPre=+sh -c "until rm /run/go; do sleep 0.1; done 2>/dev/null"' > hold.conf
+bob$ systemctl daemon-reload && systemctl restart --no-block ginnel
+{{gap}}
+bob$ kill -9 $(systemctl show -P MainPID ginnel)
+{{gap}}
+""".replace("{gap}", f"""bob$ systemctl show -P SubState ginnel   # after a moment
+start-pre
+bob$ {PROBE} && resolvectl flush-caches && ! timeout 3 resolvectl query secret.corp.example
+bob$ touch /run/go && resolvectl query secret.corp.example && ping -c 1 -W 1 hub   # after a moment
+192.0.2.7 … ginnel0""")
+# As after a boot, only the boot unit has run.
+BOOT_UNIT = f"""
+bob$ systemctl stop ginnel && {PROBE} && resolvectl query www.example
+192.0.2.1
+bob$ systemctl stop ginnel-kill-switch && ip link del ginnel0 && nft flush ruleset && systemctl start ginnel-kill-switch
+bob$ ip route get $(cat hub.ip) && {PROBE} && ip -o link show ginnel0 | cut -d: -f1 > index
+dev ginnel0
+bob$ touch /run/go && ginnel up && ping -c 1 -W 5 hub && ip -o link show ginnel0 | cut -d: -f1 | diff index -
+bob-router$ nft list table inet seen && grep -c www.example lan.log && ! grep secret lan.log
+packets 0 bytes 0
+bob$ {APT} remove ginnel && ! {{ ip link; nft list ruleset; resolvectl; cat /etc/hosts; }} | grep ginnel
+"""
+
+
+@pytest.mark.requires("dnsmasq")
+def test_nothing_leaks_under_systemd(workdir, exit_stack, monkeypatch):
+    monkeypatch.setattr(guides, "SECONDS", 120)
+    runner = start_lab(workdir, exit_stack, "polkitd", "systemd-resolved")
+    sh(f"cp {PACKAGES}/ginnel_*.deb {runner.workdir}")
+    for steps in (RESOLVED_LAB, RESTARTS, BOOT_UNIT):
+        runner.follow(parse_steps(steps.strip()))

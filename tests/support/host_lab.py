@@ -6,6 +6,7 @@
     web      a public host without Ginnel
 """
 import contextlib
+import re
 import socket
 import subprocess
 from pathlib import Path
@@ -32,6 +33,7 @@ DOCKER_NAT = """table inet docker {
   }
   chain outbound { type nat hook postrouting priority 100; iifname net17 masquerade; }
 }"""
+ROUTES = "ip rule; ip -6 rule; ip route show table all; ip -6 route show table all | grep 'table 77' || true"
 LEAK_COUNTER = """table inet leaks {
   chain count { type filter hook prerouting priority -400; udp dport 4444 counter; }
 }"""
@@ -122,6 +124,14 @@ class Lab:
 def configure(node, key, value):
     node.cli("config", "set", key, value)
     node.cli("config", "reload")
+
+
+def host_state(node):
+    """Omits counters, set elements, the carrier and the order of tables."""
+    rules = re.sub(r"\s*elements = {[^}]*}", "", node.ns.run("nft", "--stateless", "list ruleset"))
+    routes = [" ".join(line.replace("linkdown", "").split())
+              for line in node.ns.run("sh", "-c", ROUTES).splitlines() if "fe80" not in line]
+    return sorted(re.split(r"(?m)^(?=table)", rules)), sorted(routes)
 
 
 def in_mounts_of(process, script, check=True):

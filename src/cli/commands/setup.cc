@@ -16,7 +16,7 @@
 #include "cli/tag_args.h"
 #include "config/values.h"
 #include "crypto/keys.h"
-#include "daemon/routing/kill_switch.h"
+#include "daemon/routing/stopped_host.h"
 #include "daemon/run_daemon.h"
 #include "local_api/server/server.h"
 #include "setup/keys.h"
@@ -331,7 +331,7 @@ Outcome run_join(Context& context, const Arguments& arguments) {
                       "join --new-identity: the node is still running with its old identity",
                       "ginnel down, then retry"});
   }
-  const auto joined = daemon::join_behind_kill_switch(*options, context.get_environment);
+  const auto joined = daemon::join_protected(*options, context.get_environment);
   if (!joined) return Fail(joined.error());
   if (options->running) {
     if (auto accepted = check_membership(*options); !accepted) return Fail(accepted.error());
@@ -398,7 +398,7 @@ Result<bool, Error> join_if_needed(Context& context, const Arguments& arguments,
     }
   }
   options->only_if_needed = true;
-  const auto joined = daemon::join_behind_kill_switch(*options, context.get_environment);
+  const auto joined = daemon::join_protected(*options, context.get_environment);
   if (!joined) return Fail(joined.error());
   warn_if_named_differently(context, arguments, joined->name);
   if (joined->setup_hint)
@@ -420,18 +420,18 @@ Result<bool, Error> start_daemon(const Context& context, const daemon::DaemonOpt
   });
 }
 
-Outcome apply_kill_switch(Context& context, const Arguments& arguments) {
-  const auto blocked = daemon::block_internet_if_configured(state_paths(context, arguments),
-                                                            context.get_environment);
+Outcome protect_host(Context& context, const Arguments& arguments) {
+  const auto paths = state_paths(context, arguments);
+  const auto blocked = daemon::protect_host(paths, context.get_environment);
   if (!blocked) return Fail(blocked.error());
   if (*blocked && !arguments.json)
-    context.err << "the node is not running" << daemon::kKillSwitchNote << "\n";
+    context.err << "the node is not running" << daemon::blocked_note(paths.state) << "\n";
   print_changed(context, arguments, *blocked);
   return 0;
 }
 
 Outcome run_up(Context& context, const Arguments& arguments) {
-  if (arguments.has("--block-only")) return apply_kill_switch(context, arguments);
+  if (arguments.has("--block-only")) return protect_host(context, arguments);
   daemon::DaemonOptions options{state_paths(context, arguments),
                                 [&] { print_changed(context, arguments, true); }};
   const auto joined = join_if_needed(context, arguments, options);
@@ -587,7 +587,8 @@ std::vector<Command> setup_commands() {
                    .flags = {{.name = "--foreground",
                               .description = "run in the foreground and log to stderr"},
                              {.name = "--block-only",
-                              .description = "only apply routes.kill_switch, as during boot"}}},
+                              .description =
+                                  "only keep the tunnel's traffic off the LAN, as during boot"}}},
                   token,
                   {.title = "Identity", .flags = {name, no_tun}},
                   hub},

@@ -11,9 +11,8 @@
 #include "cli/diagnostics/leftovers.h"
 #include "cli/run.h"
 #include "cli/service.h"
-#include "daemon/host_network/host_journal.h"
 #include "daemon/routing/kill_switch.h"
-#include "daemon/tun/persistent_device.h"
+#include "daemon/routing/stopped_host.h"
 #include "io/clock.h"
 #include "io/file.h"
 #include "setup/keys.h"
@@ -45,13 +44,14 @@ bool wait_for_socket_closed(const Context& context, const Arguments& arguments) 
 }
 
 // Waits for the process to exit, so that its names, device and ports can be reused.
-Outcome stop_daemon(Context& context, const Arguments& arguments, const char* target) {
+Outcome stop_daemon(Context& context, const Arguments& arguments,
+                    const local_api::HttpRequest& request) {
   io::Fd process;
   {
     auto client = connect(context, arguments);
     if (!client) return Fail(client.error());
     process = client->daemon_pidfd();
-    const auto response = client->call({"POST", target});
+    const auto response = client->call(request);
     // The daemon may exit before responding, which also counts as success.
     if (!response && response.error().code != Errc::kNotRunning) return Fail(response.error());
   }
@@ -76,24 +76,21 @@ Result<void, Error> check_unlocked(const store::StatePaths& paths) {
   return no_socket(lock.error());
 }
 
-// Returns false if no daemon was running, after removing what a killed one left behind.
-Result<bool, Error> stop_and_clean_up(Context& context, const Arguments& arguments,
-                                      const char* target) {
+// Returns false if no daemon was running.
+Result<bool, Error> ensure_stopped(Context& context, const Arguments& arguments,
+                                   const local_api::HttpRequest& request) {
   const auto paths = state_paths(context, arguments);
   return retry_while(Errc::kAlreadyRunning, kShutdownTimeout, [&]() -> Result<bool, Error> {
-    const auto stopped = stop_daemon(context, arguments, target);
+    const auto stopped = stop_daemon(context, arguments, request);
     // systemd may be about to restart a daemon that has failed.
     if (const auto unit = managing_unit(context, paths)) {
       if (auto done = control_unit("stop", *unit); !done) return Fail(done.error());
     }
     daemon::set_nft_deadline(io::now() + daemon::kNftStopTimeout);  // for our own cleanup
-    if (stopped) {
-      // A daemon that has given up on nft leaves its tables, which may block traffic.
-      daemon::HostJournal::undo_leftovers(paths.state);
-      return true;
-    }
+    if (stopped) return true;
     if (stopped.error().code != Errc::kNotRunning) return Fail(stopped.error());
     if (auto unlocked = check_unlocked(paths); !unlocked) return Fail(unlocked.error());
+    daemon::remove_dns_redirection(paths.state);
     (void)diagnostics::remove_leftovers(paths);
     return false;
   });
@@ -108,52 +105,48 @@ int report_stopped(Context& context, const Arguments& arguments, bool changed) {
   return 0;
 }
 
-Outcome lift_kill_switch(Context& context, const Arguments& arguments) {
+// `done` is the result of a change that should have given the host its internet back.
+Outcome check_unblocked(Context& context, const Arguments& arguments,
+                        const Result<void, Error>& done) {
   const auto state = state_paths(context, arguments).state;
-  daemon::HostJournal::undo_leftovers(state);
-  daemon::KillSwitch kill_switch(state);
-  (void)kill_switch.lift();
-  if (kill_switch.is_blocking())
-    return Fail(Error{Errc::kPermission, "cannot lift the kill switch", "run this as root"});
-  if (const auto foreign = kill_switch.find_foreign())
+  if (!done) return Fail(done.error());
+  if (!daemon::unblock_command(state).empty())
+    return Fail(Error{Errc::kPermission, "cannot restore internet access", "run this as root"});
+  if (const auto foreign = daemon::KillSwitch(state).find_foreign())
     print_note(context, arguments, foreign->text + "; " + command_hint(*foreign));
   return 0;
 }
 
-Result<daemon::DeviceRemoval, Error> device_flag(const Arguments& arguments) {
-  const std::string text = arguments.get("--device");
-  if (!arguments.has("--device") || text == "auto") return daemon::DeviceRemoval::kIfUnused;
-  if (text == "keep") return daemon::DeviceRemoval::kNever;
-  if (text == "remove") return daemon::DeviceRemoval::kAlways;
-  return Fail(usage("down", "--device " + text + ": must be auto, keep or remove"));
-}
-
-// A user who may stop the daemon may be unable to remove its device, which is then only reported.
-Outcome remove_device(Context& context, const Arguments& arguments, daemon::DeviceRemoval removal) {
-  const auto done =
-      daemon::PersistentDevice(state_paths(context, arguments).state).release(removal);
-  if (done || removal == daemon::DeviceRemoval::kNever) return 0;
-  if (removal == daemon::DeviceRemoval::kAlways) return Fail(done.error());
-  if (!arguments.json)
-    context.err << "the TUN device remains: " << done.error().text << "; "
-                << command_hint(done.error()) << "\n";
-  return 0;
+Outcome clean_up(Context& context, const Arguments& arguments) {
+  return check_unblocked(context, arguments,
+                         daemon::clean_up_host(state_paths(context, arguments).state));
 }
 
 Outcome run_down(Context& context, const Arguments& arguments) {
-  const auto removal = device_flag(arguments);
-  if (!removal) return Fail(removal.error());
-  const auto stopped = stop_and_clean_up(context, arguments, "/v1/down");
-  const bool is_blocking = daemon::KillSwitch(state_paths(context, arguments).state).is_blocking();
-  const bool unblock = is_blocking && arguments.has("--unblock");
-  if (unblock || (stopped && arguments.has("--unblock"))) {
-    if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
-  } else if (is_blocking && !arguments.json) {
-    context.err << "the kill switch blocks internet access; `ginnel down --unblock` lifts it\n";
+  const std::string action = arguments.has("--device") ? arguments.get("--device") : "auto";
+  if (action != "auto" && action != "keep" && action != "remove")
+    return Fail(usage("down", "--device " + action + ": must be auto, keep or remove"));
+  const auto paths = state_paths(context, arguments);
+  const auto stopped = ensure_stopped(
+      context, arguments, {"POST", "/v1/down", action == "auto" ? "" : R"({"keep":true})"});
+  const bool was_blocked = !daemon::unblock_command(paths.state).empty();
+  const auto release = [&](daemon::Unblock unblock) {
+    return daemon::release_exit(paths, context.get_environment, unblock);
+  };
+  Outcome done = 0;
+  if (stopped && action == "remove") {
+    done = clean_up(context, arguments);
+  } else if (arguments.has("--unblock") && (stopped || was_blocked)) {
+    done = check_unblocked(context, arguments, release(daemon::Unblock::kAlways));
+  } else if (stopped && !*stopped && action == "auto") {
+    // A running daemon has done this itself. The note below reports a failure.
+    (void)release(daemon::Unblock::kUnlessKillSwitch);
   }
+  if (!done) return done;
   if (!stopped) return Fail(stopped.error());
-  if (auto removed = remove_device(context, arguments, *removal); !removed) return removed;
-  return report_stopped(context, arguments, *stopped || unblock);
+  const std::string note = daemon::blocked_note(paths.state);
+  if (!note.empty() && !arguments.json) context.err << "the node is not running" << note << "\n";
+  return report_stopped(context, arguments, *stopped || (was_blocked && note.empty()));
 }
 
 // Asks a hub to release this node's name while it still has its keys. Returns the error on failure.
@@ -181,12 +174,10 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   if (auto checked = setup::check_no_root_key(paths); forget && !checked)
     return Fail(checked.error());
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
-  const auto left = stop_and_clean_up(context, arguments, "/v1/leave");
+  const auto left = ensure_stopped(context, arguments, {"POST", "/v1/leave"});
   if (!left) return Fail(left.error());
-  const auto removal = forget ? daemon::DeviceRemoval::kAlways : daemon::DeviceRemoval::kIfUnused;
-  if (auto removed = remove_device(context, arguments, removal); !removed) return removed;
+  if (auto cleaned = clean_up(context, arguments); !cleaned) return cleaned;
   if (!forget) return report_stopped(context, arguments, *left);
-  if (auto lifted = lift_kill_switch(context, arguments); !lifted) return lifted;
   if (io::is_missing(paths.state)) return report_stopped(context, arguments, *left);
   if (const auto forgotten = setup::forget_network(paths); !forgotten)
     return Fail(forgotten.error());
@@ -211,12 +202,13 @@ std::vector<Command> shutdown_commands() {
                   {.title = "TUN device",
                    .flags = {{.name = "--device",
                               .value = "ACTION",
-                              .description = "keep, remove, or auto: remove if unused",
+                              .description = "keep, remove with all rules and names, or auto: "
+                                             "keep, but end the use of an exit node",
                               .default_value = "auto"}}}},
        .exits = {kExitFailed, kExitPermission, kExitUnreachable},
        .run = as_owner<run_down>},
       {.name = "leave",
-       .summary = "Leave the network gracefully and stop",
+       .summary = "Leave the network, stop, and clean up the host",
        .examples = {"ginnel leave", "ginnel leave --forget"},
        .groups = {{.title = "Keys",
                    .flags = {{.name = "--forget",

@@ -125,21 +125,17 @@ Check check_range(const HostFacts& host, const NodeFacts& node, const Daemon& da
   if (!node.cidr) return ok(kCode, "overlay range: not checked (not joined)");
   if (!host.network) return ok(kCode, "overlay range: not checked (cannot read host routes)");
   io::InterfaceIndex own{};  // the daemon's device, or the one that it has left
-  bool has_ipv4 = false;
   for (const io::InterfaceAddress& entry : host.network->addresses) {
     const bool ours = std::ranges::count(node.addresses, entry.address.text()) > 0;
-    // The device outlives a crash, and no LAN has the node's random IPv6 address.
+    // The device outlives the daemon, and no LAN has the node's random IPv6 address.
     if (ours && (daemon || !entry.address.is_v4())) own = entry.index;
-    if (daemon && ours && entry.address.is_v4()) has_ipv4 = true;
   }
   const auto conflict = io::find_range_conflict(*node.cidr, host.network->interfaces,
                                                 host.network->addresses, host.network->routes, own);
   if (!conflict) return ok(kCode, "the overlay range " + node.cidr->text() + " is free");
-  const char* const effect = has_ipv4 ? "the overlay may hide local addresses: "
-                                      : "the overlay is IPv6-only on this host: ";
   return {kCode, Severity::kWarning,
-          effect + node.cidr->text() + " overlaps " + conflict->range.text() + " on " +
-              conflict->interface,
+          "the overlay may hide local addresses: " + node.cidr->text() + " overlaps " +
+              conflict->range.text() + " on " + conflict->interface,
           "remove that range from " + conflict->interface +
               ", or create the network with a different --cidr"};
 }
@@ -173,9 +169,12 @@ Check check_forwarding(const NodeFacts& node, const Daemon& daemon) {
   constexpr auto kCode = HealthCode::kForwarding;
   if (const auto& foreign = node.foreign_kill_switch)
     return failed_check(kCode, foreign->text, command_hint(*foreign));
-  if (node.kill_switch_blocks) {
-    return failed_check(kCode, "the kill switch blocks internet access while the tunnel is down",
-                        "ginnel up, or ginnel down --unblock");
+  if (!node.unblock_command.empty()) {
+    return failed_check(kCode,
+                        node.config.routes.kill_switch
+                            ? "the kill switch blocks internet access while the tunnel is down"
+                            : "internet access is blocked while the tunnel is down",
+                        "ginnel up, or " + node.unblock_command);
   }
   if (!daemon) return ok(kCode, "forwarding: not checked (the daemon is not running)");
   if (daemon->tun) return ok(kCode, "the kernel routes and forwards packets as configured");

@@ -11,6 +11,7 @@
 #include "daemon/host_network/firewall_fix.h"
 #include "daemon/host_network/host_journal.h"
 #include "daemon/routing/kill_switch.h"
+#include "daemon/routing/stopped_host.h"
 #include "io/as_invoker.h"
 #include "io/linux/disk.h"
 #include "io/udp_socket.h"
@@ -117,7 +118,8 @@ Diagnosis diagnose(const DoctorOptions& options) {
   }
   add_daemon_hubs(node, options.daemon_hubs);
   const ginnel::daemon::KillSwitch kill_switch(options.paths.state);
-  node.kill_switch_blocks = !(daemon && daemon->tun) && kill_switch.is_blocking();
+  if (!(daemon && daemon->tun))
+    node.unblock_command = ginnel::daemon::unblock_command(options.paths.state);
   node.foreign_kill_switch = kill_switch.find_foreign();
   const auto bind_error = try_bind(node, daemon);
   Survey survey =

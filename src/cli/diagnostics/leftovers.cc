@@ -6,8 +6,9 @@
 
 #include "base/problem_ids.h"
 #include "daemon/dns/hosts_file.h"
+#include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/host_journal.h"
-#include "daemon/tun/persistent_device.h"
+#include "daemon/routing/saved_scope.h"
 #include "io/linux/local_socket.h"
 
 namespace ginnel::diagnostics {
@@ -25,7 +26,8 @@ Check check_leftovers() {
   if (!daemon::has_stale_names(daemon::kHostsPath))
     return {kCode, Severity::kOk, "no stale entries in /etc/hosts", ""};
   return failed_check(
-      kCode, "/etc/hosts has stale entries from a killed node, which may point to the wrong host",
+      kCode,
+      "/etc/hosts has stale entries from a node that is gone, which may point to the wrong host",
       "ginnel doctor --fix, or start a node");
 }
 
@@ -35,9 +37,13 @@ std::vector<std::string> remove_leftovers(const store::StatePaths& paths) {
     const auto done = daemon::remove_stale_names(daemon::kHostsPath);
     out.push_back(done ? "removed stale entries from /etc/hosts" : "failed: " + done.error().text);
   }
-  if (daemon::HostJournal::undo_leftovers(paths.state))
-    out.push_back("reverted the forwarding settings and routing rules of a killed node");
-  (void)daemon::PersistentDevice(paths.state).release(daemon::DeviceRemoval::kNever);
+  // What a node with a saved scope has left is its protection.
+  if (daemon::HostJournal journal(paths.state);
+      !daemon::SavedScope::read(paths.state) && !journal.has_running_writer()) {
+    daemon::remove_orphaned_tables();
+    if (journal.revert())
+      out.emplace_back("reverted the forwarding settings and routing rules of a killed node");
+  }
   if (is_stale_socket(paths.socket) && ::unlink(paths.socket.c_str()) == 0)
     out.push_back("removed stale socket " + paths.socket.string());
   return out;

@@ -41,7 +41,7 @@ struct NodeFacts {
   setup::HeldKeys keys;
   std::string device = "ginnel0";          // the TUN device that the node last used
   bool opens_firewall_by_default = false;  // as for an ephemeral node
-  bool kill_switch_blocks = false;
+  std::string unblock_command;  // set if the internet is blocked while there is no tunnel
   std::optional<Error> foreign_kill_switch;
   std::optional<Prefix> cidr;               // overlay range; unset before joining
   std::vector<std::string> addresses;       // overlay addresses

@@ -102,12 +102,11 @@ constexpr std::array kKeyDescriptions = {
     KeyDescription{"routes.refuse",
                    "Ranges for which this node ignores the policy's routes: a subnet, any for all "
                    "subnets, or 0.0.0.0/0 for exit nodes. Written by `ginnel route rm`."},
-    KeyDescription{
-        "routes.kill_switch",
-        "With an exit node, block internet traffic during boot and after the daemon stops or "
-        "crashes. `ginnel down --unblock` lifts the block. While the daemon runs, "
-        "also never send traffic for the overlay or an accepted subnet to a subnet "
-        "that DHCP assigned."},
+    KeyDescription{"routes.kill_switch",
+                   "With an exit node, keep the internet blocked even after `ginnel down`, until "
+                   "`ginnel down --unblock`. Also never send traffic for the overlay or an "
+                   "accepted subnet to a subnet "
+                   "that DHCP assigned."},
     KeyDescription{
         "routes.native_ipv6",
         "Let IPv6 internet traffic bypass the exit node and the kill switch, for an exit "

@@ -353,9 +353,15 @@ void ApiRouter::reload(const Responder& responder) {
   host_.after_network_updates(on_applied, std::nullopt);
 }
 
+void ApiRouter::down(const nlohmann::json& body, const Responder& responder) {
+  responder.ok(R"({"v":1})");
+  const bool keeps = body.contains("keep") && body["keep"] == true;
+  daemon_.stop(keeps ? StopMode::kKeep : StopMode::kReleaseExit);
+}
+
 void ApiRouter::leave(const Responder& responder) {
   responder.ok(R"({"v":1})");
-  daemon_.leave();
+  daemon_.stop(StopMode::kCleanUp);
 }
 
 // Responds once the new key is certified, persisted and in use.

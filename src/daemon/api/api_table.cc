@@ -147,7 +147,7 @@ std::span<const ApiRouter::Route> ApiRouter::table() {
       {"POST", "/v1/config/reload", kAdmin, serve<&ApiRouter::reload>},
       {"POST", "/v1/key/rotate", kAdmin, serve<&ApiRouter::rotate_key>},
       {"POST", "/v1/hub/moved", kAdmin, serve<&ApiRouter::relocate_hubs>},
-      {"POST", "/v1/down", kAdmin, serve<&ApiRouter::leave>},
+      {"POST", "/v1/down", kAdmin, serve<&ApiRouter::down>},
       {"POST", "/v1/leave", kAdmin, serve<&ApiRouter::leave>},
       {"POST", "/v1/forget", kAdmin, serve<&ApiRouter::forget>},
       {"GET", "/v1/routes", kReadOnly, serve<&RouteApi::list>},

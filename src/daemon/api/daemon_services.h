@@ -37,6 +37,14 @@ class HostView {
   ~HostView() = default;
 };
 
+// What becomes of the host's network once the daemon has stopped.
+enum class StopMode : std::uint8_t {
+  kKeep,         // nothing changes
+  kReleaseExit,  // the host gets its internet back, unless the kill switch is on
+  kCleanUp,      // nothing remains
+  kRestart,      // as kKeep, and another daemon replaces this one, whose TUN device was deleted
+};
+
 // The calls that concern all parts of the daemon.
 class DaemonControl {
  public:
@@ -52,7 +60,7 @@ class DaemonControl {
   // kPermission.
   virtual Result<config::ReloadPlan, Error> reload() = 0;
   // Leaves the network gracefully and makes Daemon::run() return.
-  virtual void leave() = 0;
+  virtual void stop(StopMode mode) = 0;
 
  protected:
   ~DaemonControl() = default;

@@ -43,8 +43,8 @@ void add_dns_warnings(const NameTable::Sources& sources, const NamePublisher* pu
                       std::vector<std::string>& warnings) {
   for (const std::string& text : dns_name_warnings(sources)) warnings.push_back(text);
   if (!publisher || !publisher->uses_hosts_file()) return;
-  if (!sources.settings.split.empty()) warnings.emplace_back(kNoSplitDnsInHosts);
-  if (sources.settings.has_wildcards())
+  // With split domains, the daemon answers the host's queries.
+  if (sources.settings.has_wildcards() && sources.settings.split.empty())
     warnings.emplace_back("wildcards need systemd-resolved, so they do not resolve on this host");
 }
 

@@ -178,13 +178,21 @@ std::vector<doc::Route> RouteApi::route_rows(const std::map<Prefix, Error>& brok
     out.push_back(
         {rule.range ? rule.range->text() : "any", name.empty() ? rule.via : name, "waiting", note});
   }
+  if (!planner) return out;
+  for (const auto& [range, via] : planner->scope().offered) {
+    if (is_advertised(node, {range, via})) continue;
+    const auto id = node.resolve(via);
+    out.push_back({range.text(), id ? lookup_peer(node, *id).name : via, "waiting",
+                   "accepted, but no longer advertised"});
+  }
   return out;
 }
 
 std::optional<doc::Exit> RouteApi::exit_status(const std::map<Prefix, Error>& broken) const {
   if (!uses_exit(engine_)) return std::nullopt;
   const NetworkPlanner* planner = host_.routes();
-  doc::Exit out{.state = "waiting", .kill_switch = host_.kill_switch().is_intact()};
+  doc::Exit out{.state = "waiting",
+                .kill_switch = uses_kill_switch(engine_) && host_.kill_switch().is_intact()};
   // Not "active", because the rest of the host's traffic bypasses the exit node.
   if (const auto* route = host_.is_userspace() ? find_exit_route(engine_.node()) : nullptr) {
     out.via = lookup_peer(engine_.node(), route->router).name;

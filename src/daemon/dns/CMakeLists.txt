@@ -10,6 +10,6 @@ target_compile_definitions(ginnel_dns PRIVATE HAVE_STDBOOL_H)
 # Serves names, and makes them resolvable on the host.
 ginnel_module(dns_host COLD
   SOURCES dns_server.cc dns_socket.cc hosts_file.cc hosts_text.cc name_applier.cc name_publisher.cc
-    query_resolver.cc resolver_probe.cc short_names.cc split_monitor.cc upstream_query.cc
-  DEPS ginnel_dns ginnel_host_network ginnel_systemd resolv
-  TESTS dns_server_test.cc hosts_file_test.cc hosts_text_test.cc short_names_test.cc)
+    resolver_probe.cc split_monitor.cc upstream_query.cc
+  DEPS ginnel_dns ginnel_host_network ginnel_systemd
+  TESTS dns_server_test.cc hosts_file_test.cc hosts_text_test.cc)

@@ -78,7 +78,9 @@ DnsServer::~DnsServer() {
 }
 
 // A name in a split domain never goes to the host's resolvers, which would leak it.
-DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& query) {
+DnsServer::Decision DnsServer::decide(const Endpoint& from, dns::Transport transport,
+                                      const dns::Query& query) {
+  const Address& client = from.address;
   if (query.error != dns::Rcode::kNoError) return {};
   const NameTable& names = options_.names();
   if (auto response = names.lookup(query.name)) return {*std::move(response)};
@@ -87,7 +89,11 @@ DnsServer::Decision DnsServer::decide(const Address& client, const dns::Query& q
   if (resolvers.empty()) {
     auto exit = options_.exit_resolvers ? options_.exit_resolvers(client) : std::nullopt;
     if (exit) return {{dns::Rcode::kRefused}, *std::move(exit)};
-    return {{dns::Rcode::kRefused}, options_.host_resolvers(), true};
+    const auto original =
+        options_.original_server ? options_.original_server(from, transport) : std::nullopt;
+    return {{dns::Rcode::kRefused},
+            original ? std::vector{*original} : options_.host_resolvers(),
+            true};
   }
   std::erase_if(resolvers, [&](const Endpoint& to) { return !options_.may_forward(client, to); });
   if (!resolvers.empty()) return {{dns::Rcode::kRefused}, std::move(resolvers)};
@@ -118,7 +124,7 @@ void DnsServer::handle_datagram(const io::Received& received) {
       exchange->waiting = to_vector(received.bytes);
     return;
   }
-  Decision decision = decide(received.from.address, *query);
+  Decision decision = decide(received.from, dns::Transport::kUdp, *query);
   if (decision.resolvers.empty()) {
     send(received.from, dns::write_response(*query, decision.response, dns::Transport::kUdp));
   } else if (Exchange* exchange = start_exchange(received.from)) {
@@ -171,9 +177,9 @@ void DnsServer::resume() {
 }
 
 void DnsServer::answer(Exchange& exchange, const dns::Query& query, ConstBytes request) {
-  Decision decision = decide(exchange.client.address, query);
-  if (!decision.resolvers.empty()) return forward(exchange, query, request, std::move(decision));
   const auto transport = exchange.connection ? dns::Transport::kTcp : dns::Transport::kUdp;
+  Decision decision = decide(exchange.client, transport, query);
+  if (!decision.resolvers.empty()) return forward(exchange, query, request, std::move(decision));
   respond(exchange, dns::write_response(query, decision.response, transport));
 }
 

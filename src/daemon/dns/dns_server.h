@@ -31,6 +31,9 @@ struct DnsServerOptions {
   std::function<std::optional<std::vector<Endpoint>>(const Address& client)> exit_resolvers{};
   // If set, returns the relay for a client's queries to split and exit resolvers, or nothing.
   std::function<UpstreamQuery::Relay(const Address& client)> relay_for{};
+  // If set, and if it returns the server from which a query was redirected, that one replaces
+  // `host_resolvers`.
+  std::function<std::optional<Endpoint>(const Endpoint& client, dns::Transport)> original_server{};
 };
 
 // The servers behind systemd-resolved. Those in /etc/resolv.conf would send a query back to us.
@@ -83,7 +86,7 @@ class DnsServer {
 
   DnsServer(io::EventLoop& loop, DnsServerOptions options);
   Result<void, Error> bind();
-  Decision decide(const Address& client, const dns::Query& query);
+  Decision decide(const Endpoint& from, dns::Transport transport, const dns::Query& query);
   Decision refuse();
   void handle_datagram(const io::Received& received);
   void accept();

@@ -1,6 +1,7 @@
 #include "daemon/dns/hosts_file.h"
 
 #include <fcntl.h>
+#include <net/if.h>
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -70,7 +71,11 @@ Result<void, Error> edit_file(const std::filesystem::path& path, int flags, int 
   return {};
 }
 
-bool is_stale_block(const HostsBlock& block) { return !io::is_process_running(block.process); }
+// The device of a running node may be in another network namespace.
+bool is_stale_block(const HostsBlock& block) {
+  return !io::is_process_running(block.process) &&
+         ::if_nametoindex(std::string(block.device).c_str()) == 0;
+}
 
 }  // namespace
 
@@ -80,8 +85,11 @@ std::string read_system_file(const std::filesystem::path& path) {
   return bytes ? std::string(as_string_view(*bytes)) : std::string();
 }
 
-HostsFile::HostsFile(std::filesystem::path path, const Id& id)
-    : path_(std::move(path)), id_(id), process_(io::current_process_identity()) {}
+HostsFile::HostsFile(std::filesystem::path path, const Id& id, std::string device)
+    : path_(std::move(path)),
+      id_(id.text()),
+      process_(io::current_process_identity()),
+      device_(std::move(device)) {}
 
 Result<void, Error> HostsFile::write(const std::string& lines) {
   const bool unchanged =
@@ -90,10 +98,11 @@ Result<void, Error> HostsFile::write(const std::string& lines) {
   return unchanged ? Result<void, Error>() : replace(lines);
 }
 
-// Strips our own block and stale ones.
+// Strips our own block, that of the device's earlier node, and stale ones.
 std::string HostsFile::foreign_text(const std::string& text) const {
   return without_blocks(text, [&](const HostsBlock& block) {
-    return block.id == id_.text() || is_stale_block(block);
+    const bool is_predecessor = block.device == device_ && !io::is_process_running(block.process);
+    return block.id == id_ || is_predecessor || is_stale_block(block);
   });
 }
 
@@ -110,7 +119,7 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
     conflicts = conflicting_short_names(out, lines);
     written = without_names(lines, conflicts);
     if (!out.empty() && out.back() != '\n') out += '\n';
-    return out + hosts_block(id_, process_, written);
+    return out + hosts_block({id_, process_, device_}, written);
   });
   has_failed_ = !done;
   if (done) {
@@ -122,7 +131,8 @@ Result<void, Error> HostsFile::replace(const std::string& lines) {
 }
 
 bool HostsFile::is_intact() const {
-  return written_.empty() || read_system_file(path_).contains(hosts_block(id_, process_, written_));
+  return written_.empty() ||
+         read_system_file(path_).contains(hosts_block({id_, process_, device_}, written_));
 }
 
 void HostsFile::request_access() const {
@@ -132,8 +142,6 @@ void HostsFile::request_access() const {
   const io::Fd fd(::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   (void)::connect(fd.get(), reinterpret_cast<const sockaddr*>(&helper), sizeof helper);
 }
-
-HostsFile::~HostsFile() { (void)write(""); }
 
 bool has_stale_names(const std::filesystem::path& path) {
   const std::string text = read_system_file(path);

@@ -1,13 +1,14 @@
-// Maintains a marked block of peer names in /etc/hosts, for hosts without systemd-resolved. The
-// destructor removes the block.
+// Maintains a marked block of peer names in /etc/hosts. The block outlives this object, for as long
+// as the node's TUN device exists.
 //
 // The file is edited in place, because it may be a bind mount, and under a lock, because other
-// nodes on the host have their own blocks. Each write also removes the blocks of dead processes.
+// nodes on the host have their own blocks. Each write also removes stale blocks.
 #pragma once
 #include <ginnel/error.h>
 #include <ginnel/id.h>
 
 #include <filesystem>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -23,15 +24,14 @@ std::string read_system_file(const std::filesystem::path& path);
 
 class HostsFile {
  public:
-  HostsFile(std::filesystem::path path, const Id& id);
-  ~HostsFile();
+  HostsFile(std::filesystem::path path, const Id& id, std::string device);
   HostsFile(const HostsFile&) = delete;
 
   // Writes `lines` if they changed, omitting short names already claimed by another network. Leaves
   // the file unchanged on failure. Errors: kFile, kPermission.
   Result<void, Error> write(const std::string& lines);
   // Restores the lines from the last write().
-  Result<void, Error> rewrite() { return replace(desired_); }
+  Result<void, Error> rewrite() { return replace(desired_.value_or("")); }
   // Short names omitted because another network claimed them.
   const std::set<std::string>& conflicting_names() const { return conflicts_; }
   // Returns true if the file still contains the block as written.
@@ -45,15 +45,14 @@ class HostsFile {
   std::string foreign_text(const std::string& text) const;
 
   std::filesystem::path path_;
-  Id id_;
-  std::string process_;  // identifies this process
-  std::string desired_;  // passed to the last write()
+  std::string id_, process_, device_;
+  std::optional<std::string> desired_;  // passed to the last write()
   std::set<std::string> conflicts_;
   std::string written_;      // actually written; empty if no block
   bool has_failed_ = false;  // the last write
 };
 
-// Returns true if the file has a block left by a killed node.
+// Returns true if the file has a stale block.
 bool has_stale_names(const std::filesystem::path& path);
 // Removes such blocks. Errors: as HostsFile::write().
 Result<void, Error> remove_stale_names(const std::filesystem::path& path);

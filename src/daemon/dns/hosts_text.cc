@@ -1,6 +1,7 @@
 #include "daemon/dns/hosts_text.h"
 
 #include <algorithm>
+#include <format>
 #include <map>
 #include <optional>
 
@@ -26,7 +27,10 @@ std::optional<HostsBlock> parse_begin(std::string_view line) {
   std::string_view rest = line.substr(begin + kBegin.size());
   rest = rest.substr(0, rest.find_last_not_of(" \n") + 1);
   rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
-  return HostsBlock{.id = line.substr(kMark.size(), begin - kMark.size()), .process = rest};
+  const std::size_t space = rest.find(' ');
+  return HostsBlock{.id = line.substr(kMark.size(), begin - kMark.size()),
+                    .process = rest.substr(0, space),
+                    .device = space == rest.npos ? "" : rest.substr(space + 1)};
 }
 
 // The size of the block at the start of `text`. If the end line is missing, only the first line
@@ -74,13 +78,14 @@ std::map<std::string, std::set<std::string>> parse_short_names(std::string_view 
 
 std::string hosts_lines(const std::string& network,
                         std::vector<std::pair<std::string, std::string>> names,
-                        const std::set<std::string>& short_names) {
+                        const std::set<std::string>& short_names, FirstName first) {
   std::ranges::sort(names);
   const std::string domain = network_domain(network);
   std::string out;
   for (const auto& [name, address] : names) {
-    out += address + ' ' + (short_names.contains(name) ? name + ' ' : "") + name;
-    out += wire::is_absolute_name(name) ? "\n" : '.' + domain + '\n';
+    const std::string full = wire::is_absolute_name(name) ? ' ' + name : ' ' + name + '.' + domain;
+    const std::string bare = short_names.contains(name) ? ' ' + name : "";
+    out += address + (first == FirstName::kShort ? bare + full : full + bare) + '\n';
   }
   return out;
 }
@@ -97,10 +102,9 @@ std::string without_blocks(std::string_view text,
   return out;
 }
 
-std::string hosts_block(const Id& id, std::string_view process, std::string_view lines) {
-  const std::string mark = std::string(kMark) + id.text();
-  return mark + std::string(kBegin) + ' ' + std::string(process) + '\n' + std::string(lines) +
-         mark + std::string(kEnd);
+std::string hosts_block(const HostsBlock& owner, std::string_view lines) {
+  return std::format("{0}{1}{2} {3} {4}\n{5}{0}{1}{6}", kMark, owner.id, kBegin, owner.process,
+                     owner.device, lines, kEnd);
 }
 
 std::set<std::string> conflicting_short_names(std::string_view text, std::string_view lines) {

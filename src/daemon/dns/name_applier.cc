@@ -2,8 +2,11 @@
 
 #include <spdlog/spdlog.h>
 
-#include "daemon/dns/hosts_text.h"
+#include <ranges>
+
+#include "base/peer_spec.h"
 #include "io/clock.h"
+#include "proto/wire/dns_settings.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -15,10 +18,21 @@ constexpr Nanoseconds kResolvedRetryInterval = 5s;
 
 void warn(const Error& error) { spdlog::warn("names: {} [{}]", error.text, code_name(error.code)); }
 
+std::unique_ptr<Resolved> connect_to_resolved() {
+  return Resolved::connect(read_system_file("/etc/resolv.conf"),
+                           read_system_file("/etc/nsswitch.conf"));
+}
+
 }  // namespace
+
+NameApplier::~NameApplier() {
+  unwatch_hosts();
+  if (resolved_) loop_.unwatch(resolved_->fd());
+}
 
 NameApplier::Report NameApplier::apply(const Desired& desired) {
   Report out;
+  if (std::exchange(state_, State::kPublished) != State::kPublished) watch_hosts();
   // The server has gone with the node's address. The link stays as it is until there is another, so
   // that queries for split domains fail instead of leaking.
   if (resolved_ && !desired.server) {
@@ -35,19 +49,14 @@ NameApplier::Report NameApplier::apply(const Desired& desired) {
   } else if (out.has_checked) {
     out.repair = check(desired);
   }
-  if (hosts_) {
-    // Other entries may have changed, and with them the short names that are available.
-    if (out.has_checked || desired.entries != entries_) write_hosts(desired);
-    if (write_error_ && !out.repair.failure)
-      out.repair = {"/etc/hosts is out of date", write_error_};
-    if (out.has_checked) hosts_->request_access();
-    out.backend = Backend::kHosts;
-    if (written_ && !write_error_) out.written = entries_;
-    out.conflicting_names = hosts_->conflicting_names();
-  } else if (resolved_) {
-    out.backend = Backend::kResolved;
-    out.domains = domains_;
-  }
+  // Other entries may have changed, and with them the names that are available.
+  if (out.has_checked || desired.entries != entries_) write_hosts(desired);
+  if (write_error_ && !out.repair.failure) out.repair = {"/etc/hosts is out of date", write_error_};
+  if (out.has_checked) hosts_.request_access();
+  if (written_ && !write_error_) out.written = entries_;
+  out.conflicting_names = hosts_.conflicting_names();
+  if (resolved_) out.domains = domains_;
+  if (!awaits_server_) out.backend = resolved_ ? Backend::kResolved : Backend::kHosts;
   out.needs_server = resolved_ || awaits_server_;
   if (out.has_checked) next_check_ = io::now() + kCheckInterval;
   if (out.repair.failure) next_check_ = {};
@@ -55,8 +64,13 @@ NameApplier::Report NameApplier::apply(const Desired& desired) {
 }
 
 void NameApplier::withdraw() {
+  if (std::exchange(state_, State::kWithdrawn) == State::kWithdrawn) return;
+  if (!resolved_) resolved_ = connect_to_resolved();  // for the settings of an earlier daemon
   close_resolved();
-  close_hosts();
+  unwatch_hosts();
+  (void)hosts_.write("");
+  entries_.reset();
+  write_error_.reset();
 }
 
 bool NameApplier::is_check_due(const Desired& desired) {
@@ -68,12 +82,11 @@ bool NameApplier::is_check_due(const Desired& desired) {
 Repair NameApplier::check(const Desired& desired) {
   Repair out;
   Result<void, Error> done;
-  if (hosts_ && !hosts_->is_intact()) {
+  if (!hosts_.is_intact()) {
     out.drift = "another program overwrote /etc/hosts";
-    done = hosts_->rewrite();
-  } else if (resolved_) {
-    const std::optional<bool> is_set = resolved_->is_set();
-    if (!is_set) return out;  // it does not respond
+    done = hosts_.rewrite();
+  }
+  if (const auto is_set = resolved_ && done ? resolved_->is_set() : std::nullopt) {
     if (!*is_set) out.drift = "systemd-resolved lost its link settings";
     // Only a lookup shows whether the link's other settings are in effect.
     if (!*is_set || desired.doubt == Doubt::kFailedLookup) done = set_link(*resolved_, desired);
@@ -84,9 +97,8 @@ Repair NameApplier::check(const Desired& desired) {
 
 void NameApplier::choose_backend(const Desired& desired) {
   awaits_server_ = false;
-  if (hosts_ && io::now() < next_resolved_attempt_) return;
-  auto resolved = Resolved::connect(read_system_file("/etc/resolv.conf"),
-                                    read_system_file("/etc/nsswitch.conf"));
+  if (!resolved_ && io::now() < next_resolved_attempt_) return;
+  auto resolved = connect_to_resolved();
   if (resolved && resolved_ && resolved_->is_running()) return;
   if (resolved_) spdlog::warn("names: systemd-resolved is no longer available");
   close_resolved();
@@ -94,12 +106,11 @@ void NameApplier::choose_backend(const Desired& desired) {
     awaits_server_ = !desired.server;
     if (awaits_server_) return;
     const auto done = open_resolved(std::move(resolved), desired);
-    if (done) return close_hosts();
-    if (!hosts_) warn(done.error());
+    if (done) return;
+    if (next_resolved_attempt_ == Instant()) warn(done.error());
     const bool is_denied = done.error().code == Errc::kPermission;
     next_resolved_attempt_ = io::now() + (is_denied ? kCheckInterval : kResolvedRetryInterval);
   }
-  if (!hosts_) open_hosts(desired.id);
 }
 
 Result<void, Error> NameApplier::open_resolved(std::unique_ptr<Resolved> resolved,
@@ -113,22 +124,22 @@ Result<void, Error> NameApplier::open_resolved(std::unique_ptr<Resolved> resolve
 }
 
 void NameApplier::close_resolved() {
-  if (resolved_) loop_.unwatch(resolved_->fd());
-  resolved_.reset();
+  if (!resolved_) return;
+  loop_.unwatch(resolved_->fd());
+  std::exchange(resolved_, nullptr)->revert(link_);
 }
 
 Result<void, Error> NameApplier::set_link(Resolved& resolved, const Desired& desired) {
   domains_.clear();
   const Result<Endpoint, Error>& server = *desired.server;
   if (!server) return Fail(server.error());
-  auto done = resolved.set_link({desired.link, *server, desired.domains, desired.search_domain});
+  auto done = resolved.set_link({link_, *server, desired.domains, desired.search_domain});
   if (done) domains_ = desired.domains;
   return done;
 }
 
-void NameApplier::open_hosts(const Id& id) {
-  hosts_.emplace(kHostsPath, id);
-  hosts_->request_access();
+void NameApplier::watch_hosts() {
+  hosts_.request_access();
   auto watch = io::FileWatch::open(kHostsPath);
   if (!watch) return warn(watch.error());
   hosts_watch_ = *std::move(watch);
@@ -137,23 +148,30 @@ void NameApplier::open_hosts(const Id& id) {
   });
 }
 
-void NameApplier::close_hosts() {
+void NameApplier::unwatch_hosts() {
   if (hosts_watch_) loop_.unwatch(hosts_watch_->fd());
   hosts_watch_.reset();
-  hosts_.reset();
-  entries_.reset();
-  write_error_.reset();
 }
 
 void NameApplier::write_hosts(const Desired& desired) {
   entries_ = desired.entries;
   if (!entries_) return;
-  std::set<std::string> short_names = entries_->short_names;
-  for (const std::string& taken : names_in_hosts(read_system_file(kHostsPath), short_names))
-    short_names.erase(taken);
+  const std::string domain = "." + network_domain(desired.network);
+  const auto full_name = [&](const std::string& name) {
+    return wire::is_absolute_name(name) ? name : name + domain;
+  };
+  std::set<std::string> short_names = entries_->short_names, all = short_names;
+  std::array groups{entries_->primary, entries_->others};
+  for (const auto& [name, address] : groups | std::views::join) all.insert(full_name(name));
+  const std::set<std::string> taken = names_in_hosts(read_system_file(kHostsPath), all);
+  for (const std::string& name : taken) short_names.erase(name);
   // A reverse lookup returns the first line with the address.
-  const auto done = hosts_->write(hosts_lines(desired.network, entries_->primary, short_names) +
-                                  hosts_lines(desired.network, entries_->others, short_names));
+  std::string lines;
+  for (auto& group : groups) {
+    std::erase_if(group, [&](const auto& entry) { return taken.contains(full_name(entry.first)); });
+    lines += hosts_lines(desired.network, group, short_names, entries_->first_name);
+  }
+  const auto done = hosts_.write(lines);
   // `ginnel doctor` reports a file that was never writable.
   written_ = written_ || done;
   write_error_ = done || !written_ ? std::nullopt : std::optional(done.error());
@@ -161,7 +179,7 @@ void NameApplier::write_hosts(const Desired& desired) {
 
 void NameApplier::suspect_drift() {
   next_check_ = {};
-  if (hosts_) hosts_->request_access();
+  hosts_.request_access();
   on_change_();
 }
 

@@ -1,12 +1,12 @@
 #include "daemon/dns/name_publisher.h"
 
 #include <spdlog/fmt/ranges.h>
-#include <spdlog/spdlog.h>
 
 #include "base/peer_spec.h"
 #include "base/token_bucket.h"
 #include "daemon/dns/hosts_text.h"
 #include "io/clock.h"
+#include "io/host.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -31,13 +31,6 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
       options_(options),
       reconciler_(reconciler),
       table_(options.network, {}),
-      short_names_(
-          loop,
-          [this] {
-            resume();
-            schedule_publish();
-          },
-          std::bind_front(query_resolver, table_.search_domain()), options.remembered),
       probe_(loop, [this] { handle_failed_lookup(); }),
       settings_probe_(loop, [this] { handle_failed_lookup(); }) {
   set_own_name(options.name);
@@ -45,9 +38,7 @@ NamePublisher::NamePublisher(io::EventLoop& loop, const NamePublisherOptions& op
     kPublishLimit.try_consume(io::now(), publish_bucket_);
     publish();
   });
-  desired_.id = options.id;
   desired_.network = options.network;
-  desired_.link = options.link;
   desired_.search_domain = table_.search_domain();
   set(std::move(sources));
 }
@@ -75,9 +66,7 @@ void NamePublisher::handle_report(NameApplier::Report report) {
     desired_.server = open_server();
     reconciler_.update();
   }
-  if (has_switched) return publish();
-  // The host's search domains may have changed too.
-  if (report_.has_checked && update_entries()) reconciler_.schedule();
+  if (has_switched) publish();
 }
 
 Result<Endpoint, Error> NamePublisher::open_server() {
@@ -98,7 +87,6 @@ Result<Endpoint, Error> NamePublisher::open_server() {
 }
 
 void NamePublisher::set(NameTable::Sources sources) {
-  split_domains_ = sources.settings.split;
   table_ = NameTable(options_.network, std::move(sources));
   if (auto domains = table_.routing_domains(); domains != desired_.domains) {
     desired_.domains = std::move(domains);
@@ -116,8 +104,7 @@ void NamePublisher::set_member(const std::string& name, std::optional<NameTable:
 }
 
 bool NamePublisher::is_published(std::string_view name) {
-  publish();  // applies what is scheduled, and starts the checks for it
-  if (uses_hosts_file() && short_names_.is_pending(name)) return false;
+  publish();  // applies what is scheduled
   if (name.empty()) return !reconciler_.has_pending_update();
   if (!table_.names().contains(name) || report_.repair.failure) return false;
   if (!uses_hosts_file()) return report_.domains == desired_.domains;
@@ -146,39 +133,27 @@ bool NamePublisher::prepare(const std::string& name) {
   if (!options_.look_up(table_, name)) return false;
   const auto label = table_.short_label(name);
   if (!label) return true;
-  const bool is_in_hosts = !names_in_hosts(read_system_file(kHostsPath), {*label}).empty();
-  const std::optional<bool> is_available =
-      is_in_hosts ? false : short_names_.check(*label, table_.names().at(*label));
-  table_.set_short_name(*label, is_available.value_or(false));
-  return is_available.has_value();
+  table_.set_short_name(*label, has_short_name(*label) &&
+                                    names_in_hosts(read_system_file(kHostsPath), {*label}).empty());
+  return true;
 }
 
-ShortNames::NameSet NamePublisher::select_short_names() {
-  const bool had_all_checked = short_names_.unchecked() == 0;
-  ShortNames::NameSet out = short_names_.select(table_, read_search_domains());
-  if (had_all_checked && short_names_.unchecked() > 0) {
-    spdlog::warn(
-        "names: more than {} members have chosen their own names, so new ones resolve only as "
-        "NAME.{}; install systemd-resolved, or assign names with `ginnel invite --name`",
-        ShortNames::kSelfChosenMax, table_.domain());
-  }
-  if (!short_names_.is_pending() && options_.remembered != short_names_.remembered()) {
-    options_.remembered = short_names_.remembered();
-    options_.remember(options_.remembered);
-  }
-  return out;
+bool NamePublisher::has_short_name(const std::string& name) const {
+  const std::string host = io::host_name();
+  return table_.has_short_name(name) && name != host.substr(0, host.find('.'));
 }
 
 // Returns true if /etc/hosts must be written.
 bool NamePublisher::update_entries() {
-  if (!uses_hosts_file()) {
-    desired_.entries.reset();
-    return false;
-  }
+  // Until the backend is known, the names of the previous daemon stay.
+  if (report_.backend == NameApplier::Backend::kNone) return false;
   HostsEntries entries;
-  entries.short_names = select_short_names();
+  entries.first_name = uses_hosts_file() ? FirstName::kShort : FirstName::kFull;
   for (const auto& [name, addresses] : table_.names()) {
     if (wire::is_wildcard(name)) continue;  // the file cannot express it
+    // The server can ask the hubs for a service's current members.
+    if (!uses_hosts_file() && table_.is_service(name)) continue;
+    if (has_short_name(name)) entries.short_names.insert(name);
     for (const Address& address : addresses) {
       auto& lines = table_.is_primary_name(name, address) ? entries.primary : entries.others;
       lines.emplace_back(name, address.text());
@@ -191,8 +166,7 @@ bool NamePublisher::update_entries() {
 
 std::optional<Error> NamePublisher::conflict_error() const {
   constexpr std::size_t kShown = 3;
-  const std::set<std::string> names =
-      uses_hosts_file() ? report_.conflicting_names : short_names_.claimed_by_other_networks();
+  const std::set<std::string>& names = report_.conflicting_names;
   if (names.empty()) return std::nullopt;
   const auto shown_end = std::ranges::next(names.begin(), kShown, names.end());
   std::string list = fmt::format("{}", fmt::join(names.begin(), shown_end, ", "));
@@ -208,36 +182,17 @@ std::optional<Error> NamePublisher::resolution_error() const {
   const char* hint =
       "check that the hosts line of /etc/nsswitch.conf starts with `files`, and that /etc/hosts "
       "has no other entry for this name";
-  if (!uses_hosts_file() && probe_.failure().empty()) {
+  if (!uses_hosts_file()) {
     hint =
-        "check that /etc/hosts, /etc/nsswitch.conf and `resolvectl domain` send this name nowhere "
-        "else";
-  } else if (!uses_hosts_file()) {
-    hint =
-        "check that /etc/resolv.conf points to systemd-resolved and that the firewall allows "
-        "loopback traffic";
+        "check that /etc/resolv.conf points to systemd-resolved, that the firewall allows loopback "
+        "traffic, and that /etc/hosts, /etc/nsswitch.conf and `resolvectl domain` send this name "
+        "nowhere else";
   } else if (!report_.written) {
     hint =
         "make /etc/hosts writable for the daemon and unlocked (see lslocks), or set dns.names = "
         "\"off\"";
   }
   return Error{Errc::kUnreachable, failure, hint};
-}
-
-std::optional<Error> NamePublisher::split_domain_error() const {
-  if (!uses_hosts_file() || split_domains_.empty()) return std::nullopt;
-  const std::vector<Endpoint> servers = read_resolv_conf("/etc/resolv.conf");
-  const auto is_usable = [&](const Endpoint& resolver) {
-    return !options_.addresses.empty() && options_.may_forward(options_.addresses[0], resolver);
-  };
-  for (const auto& [domain, resolvers] : split_domains_) {
-    // Without a route, this host is not meant to use the domain.
-    if (std::ranges::none_of(resolvers, is_usable)) continue;
-    if (!servers.empty() && std::ranges::count(resolvers, servers.front()) > 0) continue;
-    return Error{Errc::kUnreachable, domain + ": " + kNoSplitDnsInHosts,
-                 "install systemd-resolved"};
-  }
-  return std::nullopt;
 }
 
 void NamePublisher::handle_failed_lookup() {

@@ -1,5 +1,6 @@
-// Makes the network's names resolvable on this host while a TUN device is up (`dns.names`). Uses
-// split DNS through systemd-resolved where possible, and /etc/hosts otherwise.
+// Makes the network's names resolvable on this host while a TUN device is up (`dns.names`). They go
+// into /etc/hosts, which also works while the daemon is stopped. If the host has systemd-resolved,
+// a DNS server adds what that file cannot express.
 //
 // This class decides, and a NameApplier acts. Event loop thread only.
 #pragma once
@@ -9,28 +10,18 @@
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/name_applier.h"
 #include "daemon/dns/resolver_probe.h"
-#include "daemon/dns/short_names.h"
 #include "daemon/host_network/reconciler.h"
 
 namespace ginnel::daemon {
 
-inline constexpr const char* kNoSplitDnsInHosts =
-    "split domains need systemd-resolved; with /etc/hosts, their queries go to this host's usual "
-    "DNS servers";
-
 struct NamePublisherOptions {
-  std::uint32_t link = 0;          // TUN interface index
   std::vector<Address> addresses;  // this node's overlay addresses, IPv4 first
   std::string network;
-  Id id;
   std::string name;  // of this node
   ResolverFilter may_forward;
   std::function<void(const std::string&)> on_no_response;  // see DnsServerOptions
   // If it returns false, the query for that name waits for NamePublisher::resume().
   std::function<bool(const NameTable&, const std::string&)> look_up;
-  // Keep ShortNames::remembered() across restarts.
-  ShortNames::Remembered remembered;
-  std::function<void(const ShortNames::Remembered&)> remember;
 };
 
 class NamePublisher {
@@ -52,18 +43,17 @@ class NamePublisher {
   void resume() {
     if (server_) server_->resume();
   }
+  // Whether the host has only that file.
   bool uses_hosts_file() const { return report_.backend == NameApplier::Backend::kHosts; }
   // Returns true once `name` resolves, also in its short form unless that is taken. If `name` is
-  // empty, returns true once all short forms have been checked.
+  // empty, returns true once all names do.
   bool is_published(std::string_view name);
   // Reports short names that are claimed by another network on this host.
   std::optional<Error> conflict_error() const;
   // Set while this node's own name, or one from the policy, does not resolve through the system
   // resolver.
   std::optional<Error> resolution_error() const;
-  // Set while the host sends the queries for a split domain to another server than its resolvers.
-  std::optional<Error> split_domain_error() const;
-  // Null when using /etc/hosts.
+  // Null without systemd-resolved.
   const DnsServer* server() const { return server_.get(); }
 
  private:
@@ -72,17 +62,15 @@ class NamePublisher {
   void publish();
   void schedule_publish();
   bool prepare(const std::string& name);
-  ShortNames::NameSet select_short_names();
+  bool has_short_name(const std::string& name) const;
   void handle_failed_lookup();
 
   io::EventLoop& loop_;
   NamePublisherOptions options_;
   Reconciler& reconciler_;
   NameTable table_;
-  ShortNames short_names_;
   ResolverProbe probe_;  // for this node's name
   ResolverProbe settings_probe_;
-  decltype(wire::DnsSettings::split) split_domains_;
   std::unique_ptr<DnsServer> server_;
   NameApplier::Desired desired_;
   NameApplier::Report report_;  // the latest

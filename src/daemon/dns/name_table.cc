@@ -70,10 +70,12 @@ NameTable::NameTable(std::string_view network, Sources sources)
   for (const auto& [name, target] : settings_.aliases) {
     if (const auto found = names_.find(target); found != names_.end()) names_[name] = found->second;
   }
+  const Address answer = Address::v4(192, 0, 2, 53);  // for documentation (RFC 5737)
+  check_names_[check_name_in(search_domain())] = {answer};
   for (const auto& [domain, resolvers] : settings_.split) {
-    // The address is for documentation (RFC 5737). Reverse zones have no addresses.
+    // Reverse zones have no addresses.
     if (!domain.ends_with(".arpa") && settings_.wildcard_for(check_name_in(domain)).empty())
-      split_checks_[check_name_in(domain)] = {Address::v4(192, 0, 2, 53)};
+      check_names_[check_name_in(domain)] = {answer};
   }
 }
 
@@ -88,13 +90,13 @@ bool NameTable::set_member(const std::string& member_name, std::optional<Member>
   if (before == names_.end() && !member) return false;
   if (before != names_.end()) {
     const bool is_same = member && member->addresses == before->second &&
-                         member->is_self_chosen == self_chosen_.contains(name);
+                         member->has_short_name != only_full_names_.contains(name);
     if (is_same) return false;
     remove_member(name);
   }
   if (!member) return true;
   for (const Address& address : member->addresses) pointers_[reverse_name(address)] = name;
-  if (member->is_self_chosen) self_chosen_.insert(name);
+  if (!member->has_short_name) only_full_names_.insert(name);
   for (const auto& [alias, target] : settings_.aliases) {
     if (target == name) names_[alias] = member->addresses;
   }
@@ -123,9 +125,14 @@ void NameTable::remove_member(const std::string& name) {
     if (target == name) names_.erase(alias);
   }
   names_.erase(name);
-  self_chosen_.erase(name);
+  only_full_names_.erase(name);
   short_names_.erase(name);
   add_records();  // one of them may have the same address
+}
+
+bool NameTable::has_short_name(const std::string& name) const {
+  return !wire::is_absolute_name(name) && !is_reserved_name(name) &&
+         !only_full_names_.contains(name) && !underlay_names_.contains(name);
 }
 
 void NameTable::set_short_name(const std::string& label, bool is_available) {
@@ -140,7 +147,7 @@ std::optional<std::string> NameTable::short_label(const std::string& name) const
 }
 
 NameTable::Names NameTable::check_names(bool includes_subdomains) const {
-  Names out = includes_subdomains ? split_checks_ : Names();
+  Names out = includes_subdomains ? check_names_ : Names();
   const auto add = [&](const std::string& name) {
     const auto found = names_.find(name);
     if (found == names_.end() || found->second.empty()) return;
@@ -231,6 +238,7 @@ std::optional<std::string> NameTable::missing_member(const std::string& name) co
     const auto address = pointers_.contains(name) ? std::nullopt : parse_reverse_name(name);
     return address ? std::optional(address->text()) : std::nullopt;
   }
+  if (check_names_.contains(name)) return std::nullopt;
   const bool is_short = parent_domain(name) == search_domain();
   if (name == search_domain() || (is_short && is_reserved_name(name))) return std::nullopt;
   const std::string key = is_short ? name.substr(0, name.find('.')) : key_of(name);
@@ -251,7 +259,7 @@ std::optional<dns::Response> NameTable::lookup(const std::string& name) const {
     return dns::Response{.alias_of = is_alias ? full_name(alias->second) : "",
                          .addresses = found->second};
   }
-  if (const auto found = split_checks_.find(name); found != split_checks_.end())
+  if (const auto found = check_names_.find(name); found != check_names_.end())
     return dns::Response{.addresses = found->second};
   if (name == domain_ || name == search_domain()) return dns::Response();
   if (is_alias || wire::is_in_domain(name, domain_)) return dns::Response{dns::Rcode::kNxDomain};

@@ -18,7 +18,8 @@ class NameTable {
 
   struct Member {
     std::vector<Address> addresses;
-    bool is_self_chosen = false;  // no admin has assigned the name
+    bool has_short_name = true;
+    friend bool operator==(const Member&, const Member&) = default;
   };
   struct Sources {
     // By name. The members of a service make up one entry, under the service's tag.
@@ -50,8 +51,10 @@ class NameTable {
 
   // Members, DNS records, and the aliases whose target exists. Wildcards appear as "*.DOMAIN".
   const Names& names() const { return names_; }
-  // The keys of names() that members have chosen for themselves.
-  const std::set<std::string>& self_chosen() const { return self_chosen_; }
+  // Whether a key of names() may resolve without its domain, unless the host has that name.
+  bool has_short_name(const std::string& name) const;
+  // Whether a key of names() is a service.
+  bool is_service(const std::string& name) const { return !settings_.service_tag(name).empty(); }
   // If `name` is a key of names() under search_domain(), returns that key.
   std::optional<std::string> short_label(const std::string& name) const;
   // Accepts what a user would type: a short or full name in any case. Empty if it is unknown.
@@ -61,8 +64,8 @@ class NameTable {
   // Returns true if a reverse lookup of `address` yields this key of names().
   bool is_primary_name(const std::string& name, const Address& address) const;
   // The full names that show whether the host's resolver applies the settings: all DNS records and
-  // aliases other than services, and optionally one below each split domain and wildcard, which
-  // lookup() answers itself.
+  // aliases other than services, and optionally one below the search domain and each split domain
+  // and wildcard, which lookup() answers itself.
   Names check_names(bool includes_subdomains) const;
 
   // Returns the tag if this full name is that of a service, and otherwise an empty string.
@@ -86,9 +89,9 @@ class NameTable {
   std::string domain_;
   wire::DnsSettings settings_;
   Names names_;
-  Names split_checks_;
+  Names check_names_;
   std::set<std::string> underlay_names_;
-  std::set<std::string> self_chosen_;
+  std::set<std::string> only_full_names_;
   std::set<std::string> short_names_;
   std::vector<std::string> reverse_zones_;       // of the overlay
   std::map<std::string, std::string> pointers_;  // from reverse names to keys of names_

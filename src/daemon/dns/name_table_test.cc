@@ -91,7 +91,8 @@ TEST(NameTable, ChangingMembersEqualsRebuilding) {
 
     const NameTable rebuilt("Home", sources);
     ASSERT_EQ(table.names(), rebuilt.names());
-    ASSERT_EQ(table.self_chosen(), rebuilt.self_chosen());
+    for (const std::string& name : members)
+      ASSERT_EQ(table.has_short_name(name), rebuilt.has_short_name(name));
     for (int host = 0; host < 8; ++host) {
       const std::string reverse = std::to_string(host) + ".0.66.10.in-addr.arpa";
       ASSERT_EQ(table.lookup(reverse)->pointer, rebuilt.lookup(reverse)->pointer);

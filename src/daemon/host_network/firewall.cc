@@ -108,10 +108,9 @@ class TableWriter {
         tun_(name_of(scope_.device)) {}
 
   void ingress();
-  enum class Lifetime : std::uint8_t { kDaemon, kPersistent };
-  void egress(Lifetime lifetime);
-  void address_guard();
-  void own_sources(const std::string& chain_name);
+  enum class Table : std::uint8_t { kMain, kKillSwitch };
+  void egress(Table table);
+  void own_sources();
   void mark_bridged();
   void dns_port();
   void router();
@@ -120,6 +119,7 @@ class TableWriter {
   void reply_marks();
   void recovery();
   void exit_dns();
+  void split_dns(const std::vector<Address>& resolvers);
   void share_exit();
   void count_downlinks();
   void count_unmasqueraded();
@@ -132,10 +132,9 @@ class TableWriter {
   void check_reverse_path();
   void track_allowed_flows(int priority);
   void from_guest();
-  void egress_with_exit(Lifetime lifetime);
+  void egress_with_exit(Table table);
   void only_accepted_tcp();
   void stop_earlier_flows();
-  void block_dns(Lifetime lifetime);
   void recovery_queries(const std::string& action);
   void accept_bridged() { rule("{} accept", has_mark(kBridgedMark)); }
   void count(const std::string& side, int priority);
@@ -249,11 +248,9 @@ void TableWriter::ingress() {
 }
 
 // Drops whatever the routing rules should have sent into the tunnel.
-void TableWriter::egress(Lifetime lifetime) {
-  if (lifetime == Lifetime::kPersistent) {
-    only_accepted_tcp();
-    recovery_queries("accept");
-  }
+void TableWriter::egress(Table table) {
+  if (scope_.uses_exit) only_accepted_tcp();
+  if (table == Table::kKillSwitch) recovery_queries("accept");
   chain("to_overlay");
   match_overlay_lans("oifname", "daddr", "return");
   rule("{}", drop("overlay_leak"));
@@ -263,7 +260,7 @@ void TableWriter::egress(Lifetime lifetime) {
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
   if (scope_.subnets.empty() && !scope_.uses_exit) return;
   accept_bridged();
-  if (lifetime == Lifetime::kPersistent && scope_.uses_exit) {
+  if (table == Table::kKillSwitch && scope_.uses_exit) {
     // reply_marks() also marks a routed guest's replies, which must pass stop_earlier_flows().
     for (const char* others :
          {"meta l4proto { icmp, icmpv6 }", "ct status snat,dnat", "fib saddr type local"})
@@ -276,15 +273,25 @@ void TableWriter::egress(Lifetime lifetime) {
   rule("udp sport . udp dport {{ 68 . 67, 546 . 547 }} {} accept", kSystemUser);  // DHCP
   if (!firewall_.advertised.empty()) rule("iifname {} accept", tun_);
   to(scope_.local, "accept");
-  if (scope_.uses_exit) block_dns(lifetime);
+  if (table == Table::kKillSwitch) {
+    // A node whose certificate has expired must find its hub to enroll again.
+    for (const std::string& name : firewall_.recovery.names)
+      rule("{} jump recovery_queries", query_for(name));
+  }
+  if (scope_.uses_exit) {
+    // While the daemon is stopped, nothing adds a new uplink to the table.
+    rule("{} {} {{ 53, 853 }} {}",
+         host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal), kToPort,
+         drop("dns_leak"));
+  }
   match_overlay_lans("oifname", "daddr", "accept");
   to(host_.subnet_exceptions, "accept");
   to(scope_.subnets, drop("subnet_leak"));
-  if (lifetime == Lifetime::kPersistent && firewall_.recovery.needs_time) {
+  if (table == Table::kKillSwitch && firewall_.recovery.needs_time) {
     for (const char* request : kTimeRequests)
       rule("{} {} {} accept", request, kSystemUser, counter(kTimeCounter));
   }
-  if (scope_.uses_exit) egress_with_exit(lifetime);
+  if (scope_.uses_exit) egress_with_exit(table);
 }
 
 // Any user may ask a private resolver, as NetworkManager's dnsmasq does. A query to any server
@@ -297,20 +304,7 @@ void TableWriter::recovery_queries(const std::string& action) {
   rule("ip6 daddr {{ fc00::/7, fe80::/10 }} {}", action);
 }
 
-void TableWriter::block_dns(Lifetime lifetime) {
-  const std::string block = fmt::format("{} {{ 53, 853 }} {}", kToPort, drop("dns_leak"));
-  if (lifetime == Lifetime::kPersistent) {
-    // A node whose certificate has expired must find its hub to enroll again.
-    for (const std::string& name : firewall_.recovery.names)
-      rule("{} jump recovery_queries", query_for(name));
-    // Nothing updates this table when an uplink appears.
-    rule("{} {}", host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal), block);
-  } else if (!host_.uplinks.empty()) {
-    rule("oifname {} {}", names_of(host_.uplinks), block);
-  }
-}
-
-// Stops outgoing connections that predate the kill switch; see Firewall::tcp_servers.
+// Stops outgoing connections that predate the exit node; see Firewall::tcp_servers.
 void TableWriter::only_accepted_tcp() {
   chain("accepted_tcp");
   rule("ct direction reply tcp flags & (syn | ack) == syn | ack ct mark set ct mark | {}",
@@ -323,63 +317,42 @@ void TableWriter::only_accepted_tcp() {
   rule("{}", drop("exit_leak"));
 }
 
-// NAT shows that a connection has been tracked from its start.
+// Other protocols have no handshake that shows which side has started a flow.
 void TableWriter::stop_earlier_flows() {
-  rule("ct direction reply ct status snat,dnat accept");
-  rule("meta l4proto tcp goto accepted_tcp");
   for (const auto& [first, last] : firewall_.udp_servers)
     rule("udp sport >= {} udp sport <= {} ct direction reply accept", first, last);
   rule("meta l4proto != {{ icmp, icmpv6 }} {}", drop("exit_leak"));
 }
 
-void TableWriter::egress_with_exit(Lifetime lifetime) {
+void TableWriter::egress_with_exit(Table table) {
   to(host_.exit_exceptions, "accept");
   rule("ip daddr 224.0.0.0/3 accept");
   rule("ip6 daddr ff00::/8 accept");
   from(firewall_.own, drop("exit_leak"));
   if (scope_.native_ipv6) {
-    // block_dns() covers only the uplinks, but IPv6 may also leave through another tunnel.
+    // egress() blocks DNS only on the uplinks, but IPv6 may also leave through another tunnel.
     rule("{} {} {{ 53, 853 }} {}", to_route(kAllIpv6), kToPort, drop("dns_leak"));
     // The range excludes the well-known NAT64 prefix, through which IPv4 would bypass too.
     rule("{} accept", to_route(kAllIpv6));
   }
-  if (lifetime == Lifetime::kPersistent) stop_earlier_flows();
+  // NAT shows that a connection has been tracked from its start.
+  rule("ct direction reply ct status snat,dnat accept");
+  rule("meta l4proto tcp goto accepted_tcp");
+  if (table == Table::kKillSwitch) stop_earlier_flows();
   rule("ct direction reply accept");
-  // Connection tracking cannot tell the direction of a connection that predates it, such as the SSH
-  // session in which the exit node was selected.
-  if (lifetime == Lifetime::kDaemon)
-    rule("tcp flags & (syn | ack) == ack fib saddr type local accept");
   rule("{}", drop("exit_leak"));
 }
 
-// Runs after the main table, which counts these packets while the daemon is running.
-void TableWriter::address_guard() {
-  from_guest();
-  chain("to_own");
-  if (!host_.trusted.empty()) {
-    rule("iifname != {} {}", names_of(host_.trusted), drop("lan_to_overlay"));
-    match_overlay_lans("iifname", "saddr", "goto from_guest");
-    from(scope_.overlay, drop("spoofed_source"));
-    rule("goto from_guest");
-  } else {
-    rule("{}", drop("lan_to_overlay"));
-  }
-  chain("inbound", "filter", "prerouting", kBeforeConntrack + 1);
-  match(fmt::format("iifname != {}", tun_), "daddr", firewall_.own,
-        "iif != lo iifname != \"ginnel*\" goto to_own");
-  own_sources("outbound");
-}
-
-// Without a carrier, open connections and stacked tunnels would follow the default route. So would
+// Without the device, open connections and stacked tunnels would follow the default route. So would
 // replies to a subnet that the node has accepted, until its route is installed.
-void TableWriter::own_sources(const std::string& chain_name) {
+void TableWriter::own_sources() {
   std::set<io::InterfaceIndex> allowed = host_.internal;
   allowed.insert(host_.trusted.begin(), host_.trusted.end());
   allowed.insert(scope_.device);
   chain("from_own");
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" " + drop("overlay_leak"));
   rule("oifname != {} {}", names_of(allowed), drop("overlay_leak"));
-  chain(chain_name, "filter", "postrouting", kLast);
+  chain("own_sources", "filter", "postrouting", kLast);
   match(fmt::format("oifname != {}", tun_), "saddr", firewall_.own, "goto from_own");
 }
 
@@ -540,14 +513,20 @@ void TableWriter::recovery() {
   chain("recovery_marks");
   for (const std::string& name : traffic.names) rule("{} jump recovery_queries", query_for(name));
   for (const char* request : kTimeRequests) {
-    if (traffic.needs_time) rule("{} {} {}", request, kSystemUser, bypass);
+    if (traffic.needs_time)
+      rule("{} {} {} {}", request, kSystemUser, counter(kTimeCounter), bypass);
   }
 
   chain("recovery", "route", "output", kAfterMangle);
   rule("oif lo accept");
   to(traffic.stranded, "goto recovery_marks");
   match(fmt::format("oifname {}", tun_), "daddr", scope_.subnets, "accept");
-  if (scope_.uses_exit) rule("goto recovery_marks");
+  if (scope_.uses_exit) {
+    // The routing rules know only the addresses that the host had while the daemon was running.
+    rule("oifname {} ct direction reply ct mark & {} != 0 {} accept", tun_, kOutsideBit,
+         bypass_tunnel());
+    rule("goto recovery_marks");
+  }
 
   // The source address was selected for the tunnel.
   chain("recovery_source", "nat", "postrouting", kSnat);
@@ -593,6 +572,41 @@ void TableWriter::exit_dns() {
   for (const Prefix& own : firewall_.own) {
     rule("oifname {} {} {} fib saddr type local snat {} to {}", tun_, kToPort, kOverlayDnsPort,
          ip_keyword(own.address), own.address.text());
+  }
+}
+
+void TableWriter::split_dns(const std::vector<Address>& resolvers) {
+  chain("redirect_query");
+  for (const Address& own : firewall_.dns_addresses) {
+    rule("{} 53 dnat {} to {}", kToPort, ip_keyword(own), Endpoint{own, kOverlayDnsPort}.text());
+  }
+  // Precedes exit_dns(), which then applies to the queries that the daemon forwards.
+  chain("host_dns", "nat", "output", kAfterDnat - 1);
+  rule("{} accept", is_underlay_packet());
+  rule("{} accept", has_mark(kForwardedQueryMark));
+  // Leaves everything but standard queries with the RD bit (RFC 1035 section 4.1.1).
+  rule("udp dport 53 @th,80,8 & 0xf9 != 1 accept");
+  for (const std::string& name : firewall_.recovery.names) rule("{} accept", query_for(name));
+  // A socket that is bound to an interface cannot be redirected. Those of queries to link-local
+  // servers are, so the C library is made to try its next server.
+  rule("{} 53 ip6 daddr fe80::/10 {}", kToPort, resolvers.empty() ? "accept" : "drop");
+  // So may be those of a resolver on this host, whose clients are therefore redirected instead.
+  if (std::ranges::any_of(resolvers, &Address::is_loopback)) {
+    Ranges servers;
+    for (const Address& resolver : resolvers) servers.insert(Prefix::host(resolver));
+    to(servers, "goto redirect_query");
+  } else {
+    rule("oif lo accept");
+    for (const Ranges& tunneled : {scope_.overlay, scope_.subnets})
+      match("oifname " + tun_, "daddr", tunneled, "accept");
+    rule("goto redirect_query");
+  }
+
+  // The server takes only this node's addresses for those of its own host.
+  chain("dns_source", "nat", "postrouting", kSnat - 1);
+  for (const Address& own : firewall_.dns_addresses) {
+    rule("oif lo {0} daddr {1} {2} {3} ct status dnat snat {0} to {1}", ip_keyword(own), own.text(),
+         kToPort, kOverlayDnsPort);
   }
 }
 
@@ -661,8 +675,8 @@ void TableWriter::count_asymmetric() {
 std::string Firewall::main_table() const {
   TableWriter table(*this);
   table.ingress();
-  table.egress(TableWriter::Lifetime::kDaemon);
-  if (!has_guard_table) table.own_sources("own_sources");
+  table.egress(TableWriter::Table::kMain);
+  table.own_sources();
   if (!wg_clients.empty() || !guest_resolvers.empty()) table.dns_port();
   if (!advertised.empty()) {
     table.router();
@@ -689,9 +703,9 @@ std::string Firewall::forwarding_table() const {
   return table.finish();
 }
 
-std::string Firewall::guard_table() const {
+std::string Firewall::dns_table(const std::vector<Address>& resolvers) const {
   TableWriter table(*this);
-  table.address_guard();
+  table.split_dns(resolvers);
   return table.finish();
 }
 
@@ -745,7 +759,7 @@ std::vector<Opening> Firewall::openings(const std::string& device) const {
 
 std::string Firewall::kill_switch_table() const {
   TableWriter table(*this);
-  table.egress(TableWriter::Lifetime::kPersistent);
+  table.egress(TableWriter::Table::kKillSwitch);
   return table.finish();
 }
 

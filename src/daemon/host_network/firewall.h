@@ -1,6 +1,6 @@
 // Generates the bodies of a node's nftables tables; see docs/design/host-network.md. Only routers,
-// the users of an exit node and nodes with stranded subnets get rules that need connection
-// tracking. Sans-I/O.
+// the users of an exit node, and nodes with stranded subnets or redirected queries get rules that
+// need connection tracking. Sans-I/O.
 #pragma once
 #include "base/route_rule.h"
 #include "daemon/host_network/host_layout.h"
@@ -10,8 +10,13 @@ namespace ginnel::daemon {
 // The source and destination port of forwarding probes (discard, RFC 863).
 inline constexpr std::uint16_t kProbePort = 9;
 
-// Exists in a kill switch table that lets NTP through.
+// Exists in a table that lets NTP through.
 inline constexpr const char* kTimeCounter = "time_requests";
+// Exists in a table that keeps internet traffic off the uplinks.
+inline constexpr const char* kExitLeakCounter = "drop_exit_leak";
+
+// The fwmark of the DNS queries that the daemon forwards, which must not return to it.
+inline constexpr std::uint32_t kForwardedQueryMark = 0x69;
 
 // Count new connections from the downlinks to the exit node, with the suffixes _before and _after.
 inline constexpr const char* kLanToExitCounter = "lan_to_exit";
@@ -57,15 +62,14 @@ struct Firewall {
   Ranges guest_resolvers;               // own addresses whose port 53 maps to it for guests
   Ranges routed_lans;                   // other nodes' routes that cover an address of this host
   RecoveryTraffic recovery;
-  bool has_guard_table = true;  // otherwise, main_table() includes its outbound rules
-  // Connection tracking takes the direction of a flow that predates the kill switch from whichever
+  // Connection tracking takes the direction of a flow that predates the exit node from whichever
   // packet it sees first, so only the port shows that it is incoming.
-  std::set<std::uint16_t> tcp_servers;  // those that listened when the kill switch was turned on
+  std::set<std::uint16_t> tcp_servers;  // those that listened when the exit node was accepted
   std::vector<std::pair<std::uint16_t, std::uint16_t>> udp_servers;  // routes.udp_servers
   std::set<Address> dns_addresses;  // where the overlay's DNS server listens
   std::set<Endpoint> served_ports;  // the sockets that ports.serve has bound
 
-  // The rules that apply while the node runs. On a router, the counters NAME_before and NAME_after
+  // The rules that belong to the TUN device. On a router, the counters NAME_before and NAME_after
   // count packets on either side of the host's own firewall. NAME is routeN for new connections to
   // advertised[N], repliesN for the replies to them, or dns4 and dns6 for queries to an exit node.
   // The counter probeN counts the probes that passed, and repeatsN the new connections with the
@@ -79,8 +83,8 @@ struct Firewall {
   // For the bridge family: marks the frames that the host only bridges, which keep their own
   // gateway. Empty if the other tables would not affect them.
   std::string bridge_table() const;
-  // Protects the addresses that remain on the device after the daemon has exited.
-  std::string guard_table() const;
+  // Redirects the host's DNS queries to `dns_addresses`. `resolvers` are those of resolv.conf.
+  std::string dns_table(const std::vector<Address>& resolvers) const;
   // What the node serves on `device`. Relies on main_table(), which limits what an exit node
   // forwards, and rejects spoofed sources.
   std::vector<Opening> openings(const std::string& device) const;

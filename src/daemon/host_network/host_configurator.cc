@@ -1,5 +1,8 @@
 #include "daemon/host_network/host_configurator.h"
 
+#include "daemon/host_network/device_tables.h"
+#include "io/linux/port_owner.h"
+
 namespace ginnel::daemon {
 namespace {
 
@@ -17,26 +20,34 @@ bool has_strict_filter(const std::string& interface) {
 }  // namespace
 
 HostConfigurator::HostConfigurator(const std::filesystem::path& state_directory,
-                                   const std::string& device, bool is_persistent)
+                                   const std::string& device)
     : journal_(state_directory),
       main_(main_table_of(device)),
       forwarding_(journal_.forwarding_table()),
-      guard_(guard_table_of(device)),
-      bridge_(bridge_table_of(device)),
-      needs_guard_(is_persistent) {}
-
-HostConfigurator::~HostConfigurator() {
-  for (NftTable* table : {&main_, &bridge_}) (void)table->load("");
+      bridge_(bridge_table_of(device)) {
+  for (const std::string& name : nft_table_names()) {
+    if (name.starts_with(device + "_") && name != main_.name() && name != bridge_.name())
+      leftovers_.emplace_back(name);
+  }
+  for (const std::string& key : journal_.recorded_keys()) {
+    if (key.ends_with("/rp_filter"))
+      loosened_.insert(std::filesystem::path(key).parent_path().filename());
+  }
 }
 
 HostConfigurator::Outcome HostConfigurator::apply(Firewall& firewall,
                                                   std::span<const io::Interface> interfaces,
                                                   HostRoutes::Options options) {
   Outcome out;
-  for (const NftTable* table : {&main_, &forwarding_, &guard_, &bridge_}) {
+  for (const NftTable* table : {&main_, &forwarding_, &bridge_}) {
     if (table->is_damaged()) out.drift = "the nftables table " + table->name() + " was changed";
   }
-  firewall.has_guard_table = needs_guard_;
+  if (!firewall.scope.uses_exit) {
+    tcp_servers_.reset();
+  } else {
+    if (!tcp_servers_) tcp_servers_ = io::exposed_tcp_ports();
+    firewall.tcp_servers = *tcp_servers_;
+  }
   firewall.guarded = router_.prepare(firewall, interfaces);
   routes_.plan(firewall.scope, firewall.host, options);
   if (!routes_.is_empty() || !firewall.advertised.empty()) journal_.begin();
@@ -52,6 +63,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Firewall& firewall,
   // packet then bypasses the tunnel. Only the firewall would stop it.
   if (out.firewall && !options.has_addresses) return out;
   if (const auto done = routes_.apply(); !done) out.routes = done.error();
+  if (!options.has_addresses) routes_.remove_others(firewall.scope.device);
   if (!routes_.drift().empty()) out.drift = routes_.drift();
   return out;
 }
@@ -64,8 +76,8 @@ Result<void, Error> HostConfigurator::load_tables(const Firewall& firewall,
                                read_net_sysctl("bridge/bridge-nf-call-iptables");
   (void)bridge_.load(filters_bridged ? firewall.bridge_table() : "");
   if (auto done = main_.load(firewall.main_table()); !done) return done;
-  if (auto done = forwarding_.load(firewall.forwarding_table()); !done) return done;
-  return guard_.load(needs_guard_ ? firewall.guard_table() : "");
+  for (NftTable& table : std::exchange(leftovers_, {})) (void)table.load("");
+  return forwarding_.load(firewall.forwarding_table());
 }
 
 // Only a strict rp_filter needs this, and it breaks programs that deliver marked packets locally,

@@ -1,6 +1,5 @@
 // Applies a node's firewall tables, forwarding settings and routes to the kernel, in an order that
-// leaks nothing. Destruction reverts everything but the kill switch's routes and the guard table.
-// Not thread-safe.
+// leaks nothing. They outlive this object, and the next one takes them over. Not thread-safe.
 #pragma once
 #include "daemon/host_network/host_router.h"
 #include "daemon/host_network/host_routes.h"
@@ -15,17 +14,14 @@ class HostConfigurator {
     std::string drift;  // describes what had to be restored, if anything
   };
 
-  // Only a persistent device needs a guard table.
-  HostConfigurator(const std::filesystem::path& state_directory, const std::string& device,
-                   bool is_persistent);
-  ~HostConfigurator();
+  HostConfigurator(const std::filesystem::path& state_directory, const std::string& device);
 
-  // Idempotent, and cheap if nothing has changed. Fills in `guarded` and `has_guard_table`.
+  // Idempotent, and cheap if nothing has changed. Fills in `guarded` and `tcp_servers`.
   Outcome apply(Firewall& firewall, std::span<const io::Interface> interfaces,
                 HostRoutes::Options options);
   const NftTable& main_table() const { return main_; }
   // Copies of the tables that drop packets, with which another thread can read their counters.
-  std::vector<NftTable> filter_tables() const { return {main_, forwarding_, guard_}; }
+  std::vector<NftTable> filter_tables() const { return {main_, forwarding_}; }
   // The interfaces whose strict rp_filter is currently overridden.
   const std::set<std::string>& loosened_interfaces() const { return loosened_; }
 
@@ -38,8 +34,9 @@ class HostConfigurator {
   HostJournal journal_;
   HostRouter router_{journal_};
   HostRoutes routes_{journal_.routing_table()};
-  NftTable main_, forwarding_, guard_, bridge_;
-  bool needs_guard_;
+  NftTable main_, forwarding_, bridge_;
+  std::vector<NftTable> leftovers_;  // the device's other tables, which the first load deletes
+  std::optional<std::set<std::uint16_t>> tcp_servers_;  // set while an exit node is accepted
   std::set<std::string> loosened_;
 };
 

@@ -4,12 +4,11 @@
 
 #include <algorithm>
 #include <fstream>
+#include <ranges>
 #include <sstream>
 
 #include "daemon/host_network/host_routes.h"
-#include "daemon/host_network/iptables.h"
 #include "io/file.h"
-#include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
 namespace {
@@ -60,7 +59,7 @@ std::optional<JournalFile> read_journal(const std::filesystem::path& state_direc
   return out;
 }
 
-// Best effort: on a full disk, changes leak only if the node also crashes.
+// Best effort: on a full disk, a later command cannot revert the sysctls.
 void write_journal(const std::filesystem::path& state_directory, const std::string& writer,
                    std::uint32_t routing_table, const std::string& sysctls = "") {
   std::error_code ignored;
@@ -69,28 +68,6 @@ void write_journal(const std::filesystem::path& state_directory, const std::stri
        << sysctls;
   (void)io::make_directory(state_directory, 0700);  // an ephemeral node may have none
   (void)io::write_file(state_directory / kJournalName, bytes_of(text.str()), {.mode = 0600});
-}
-
-// A guard table needs its device, and the other tables and rules also need a daemon on it.
-void remove_orphaned_tables() {
-  const std::vector<std::string> tables = nft_table_names();
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return;
-  const auto links = (*netlink)->interfaces();
-  if (!links) return;
-  for (const std::string& table : tables) {
-    const std::string device = table.substr(0, table.find('_'));
-    if (!device.starts_with("ginnel") || device == "ginnel") continue;
-    const auto link = std::ranges::find(*links, device, &io::Interface::name);
-    if (link == links->end()) (void)guard_table_of(device).load("");
-    if (link != links->end() && link->lower_up) continue;
-    (void)main_table_of(device).load("");
-    (void)bridge_table_of(device).load("");
-  }
-  remove_iptables_rules([&](const std::string& device) {
-    const auto link = std::ranges::find(*links, device, &io::Interface::name);
-    return link == links->end() || !link->lower_up;
-  });
 }
 
 }  // namespace
@@ -123,29 +100,22 @@ bool write_net_sysctl(const std::string& key, int value) {
 }
 
 HostJournal::HostJournal(const std::filesystem::path& state_directory)
-    : directory_(state_directory), routing_table_(routing_table_of(state_directory)) {}
+    : directory_(state_directory), routing_table_(routing_table_of(state_directory)) {
+  const auto journal = read_journal(state_directory);
+  if (!journal || journal->host != boot_and_netns_id()) return;
+  writer_ = journal->process;
+  original_values_ = journal->sysctls;
+}
 
-HostJournal::~HostJournal() {
-  if (!is_active_) return;
+bool HostJournal::revert() {
   undo_sysctls();
   (void)forwarding_table().load("");
   // An empty plan removes all routes and rules. On failure, the journal stays for another attempt.
   HostRoutes routes(routing_table_);
-  if (routes.blocking_table() || routes.apply())
-    write_journal(directory_, kNoChanges, routing_table_);
-}
-
-bool HostJournal::undo_leftovers(const std::filesystem::path& state_directory) {
-  remove_orphaned_tables();
-  HostJournal stale(state_directory);
-  const auto journal = read_journal(state_directory);
-  if (!journal || journal->host != boot_and_netns_id()) {
-    (void)stale.forwarding_table().load("");
-  } else if (!io::is_process_running(journal->process)) {
-    stale.is_active_ = true;
-    stale.original_values_ = journal->sysctls;
-  }
-  return stale.is_active_;
+  const bool is_done = routes.blocking_table() || routes.apply();
+  if (std::exchange(writer_, "").empty()) return false;
+  if (is_done) write_journal(directory_, kNoChanges, routing_table_);
+  return true;
 }
 
 NftTable HostJournal::forwarding_table() const {
@@ -153,7 +123,11 @@ NftTable HostJournal::forwarding_table() const {
 }
 
 void HostJournal::begin() {
-  if (!std::exchange(is_active_, true)) save();
+  if (!std::exchange(has_begun_, true)) save();
+}
+
+std::vector<std::string> HostJournal::recorded_keys() const {
+  return original_values_ | std::views::keys | std::ranges::to<std::vector>();
 }
 
 bool HostJournal::has_recorded(const std::string& key) const {
@@ -205,8 +179,8 @@ void HostJournal::save() {
   std::string sysctls;
   for (const auto& [key, value] : original_values_)
     sysctls += key + " " + std::to_string(value) + "\n";
-  write_journal(directory_, boot_and_netns_id() + " " + io::current_process_identity(),
-                routing_table_, sysctls);
+  writer_ = io::current_process_identity();
+  write_journal(directory_, boot_and_netns_id() + " " + writer_, routing_table_, sysctls);
 }
 
 }  // namespace ginnel::daemon

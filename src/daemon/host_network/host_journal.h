@@ -1,5 +1,5 @@
-// A write-ahead journal of host changes that would survive a crash: sysctls, nftables tables and
-// routing rules. The next `up`, `down` or `doctor --fix` uses it to revert them.
+// A write-ahead journal of a node's host changes: sysctls, nftables tables and routing rules. They
+// outlive the daemon, so the next one continues the journal, and a later command can revert them.
 #pragma once
 #include <ginnel/error.h>
 
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "daemon/host_network/nftables.h"
+#include "io/linux/process_identity.h"
 
 namespace ginnel::daemon {
 
@@ -25,22 +26,16 @@ inline constexpr int kOwnIpv6Forwarding = 2;
 std::uint32_t routing_table_of(const std::filesystem::path& state_directory);
 void store_routing_table(const std::filesystem::path& state_directory, std::uint32_t table);
 
-inline NftTable main_table_of(const std::string& device) { return NftTable(device + "_main"); }
-inline NftTable guard_table_of(const std::string& device) { return NftTable(device + "_guard"); }
-inline NftTable bridge_table_of(const std::string& device) {
-  return NftTable(device + "_bridge", "bridge");
-}
-
 class HostJournal {
  public:
   explicit HostJournal(const std::filesystem::path& state_directory);
-  // Reverts all changes, except for routes that back a kill switch.
-  ~HostJournal();
   HostJournal(const HostJournal&) = delete;
 
-  // Reverts the changes of a killed node, and deletes stale tables, such as those from a saved
-  // ruleset. Returns false if the journal had no changes.
-  static bool undo_leftovers(const std::filesystem::path& state_directory);
+  // Reverts all changes, except for routes that back a kill switch. Returns false if there were
+  // none.
+  bool revert();
+  // Whether the process that made the changes still runs.
+  bool has_running_writer() const { return io::is_process_running(writer_); }
 
   std::uint32_t routing_table() const { return routing_table_; }
   NftTable forwarding_table() const;
@@ -49,6 +44,7 @@ class HostJournal {
   // Saves a sysctl's current value, unless one is already saved.
   void record(const std::string& key);
   bool has_recorded(const std::string& key) const;
+  std::vector<std::string> recorded_keys() const;
   // Errors: kPermission.
   Result<void, Error> set(const std::string& key, int value);
   // Restores a sysctl, if its value was saved.
@@ -60,7 +56,8 @@ class HostJournal {
 
   std::filesystem::path directory_;
   std::uint32_t routing_table_;
-  bool is_active_ = false;
+  bool has_begun_ = false;
+  std::string writer_;  // empty if there are no changes
   std::vector<std::pair<std::string, int>> original_values_;
 };
 

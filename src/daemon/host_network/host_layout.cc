@@ -74,7 +74,10 @@ class LayoutBuilder {
     const Prefix& range = route.target;
     const bool is_main = route.table == io::kMainTable;
     const bool is_tunnel = links_[route.index].tunnel;
-    if (is_tunnel && scope_.overlay.contains(range)) return;  // another node of this network
+    if (is_tunnel && scope_.overlay.contains(range)) {  // another node of this network
+      out_.contests_overlay |= is_main && !links_[route.index].lower_up;  // which has stopped
+      return;
+    }
     for (const Prefix& overlay : scope_.overlay)
       out_.contests_overlay |= covers(overlay, range) || (!is_main && covers(range, overlay));
     if (route.is_default()) return add_default_route(route);

@@ -14,6 +14,13 @@ bool routes_family(const Firewall& firewall, bool v4) {
 
 }  // namespace
 
+HostRouter::HostRouter(HostJournal& journal) : journal_(journal) {
+  for (const std::string& key : journal.recorded_keys()) {
+    if (key.ends_with("/forwarding"))
+      (key.starts_with("ipv4/") ? routes_ipv4_ : routes_ipv6_) = true;
+  }
+}
+
 bool HostRouter::is_managed(const std::string& key) const {
   return journal_.has_recorded(key) || read_net_sysctl(key) == 0;
 }
@@ -28,7 +35,7 @@ GuardedInterfaces HostRouter::prepare(const Firewall& firewall,
   const bool manages_ipv4 = routes_ipv4_ && read_net_sysctl("ipv4/ip_forward") != 1;
   const bool manages_ipv6 =
       routes_ipv6_ && is_managed(kIpv6Forwarding) && read_net_sysctl(kIpv6Forwarding) != 1;
-  if (manages_ipv6 && read_net_sysctl(kIpv6Forwarding) == 0) {
+  if (manages_ipv6 && (preexisting_.empty() || read_net_sysctl(kIpv6Forwarding) == 0)) {
     preexisting_.clear();
     for (const io::Interface& link : interfaces) preexisting_.insert(link.index);
   }

@@ -8,7 +8,7 @@ namespace ginnel::daemon {
 
 class HostRouter {
  public:
-  explicit HostRouter(HostJournal& journal) : journal_(journal) {}
+  explicit HostRouter(HostJournal& journal);
 
   // Reverts the forwarding that `firewall` no longer needs. Returns the interfaces that must be
   // guarded before calling enable().
@@ -23,7 +23,8 @@ class HostRouter {
 
   HostJournal& journal_;
   bool routes_ipv4_ = false, routes_ipv6_ = false;
-  std::set<io::InterfaceIndex> preexisting_;  // when IPv6 forwarding was last off
+  // When IPv6 forwarding was last off, or else when this object first saw it.
+  std::set<io::InterfaceIndex> preexisting_;
 };
 
 }  // namespace ginnel::daemon

@@ -25,6 +25,14 @@ std::vector<T> set_minus(const std::set<T>& all, const std::set<T>& excluded) {
   return out;
 }
 
+std::vector<io::Route> routes_of_all_nodes() {
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return {};
+  auto out = (*netlink)->routes().value_or(std::vector<io::Route>());
+  std::erase_if(out, [](const io::Route& route) { return !io::is_overlay_table(route.table); });
+  return out;
+}
+
 }  // namespace
 
 void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options options) {
@@ -82,13 +90,24 @@ std::optional<std::uint32_t> HostRoutes::blocking_table() const {
 }
 
 std::vector<io::Route> HostRoutes::blocking_routes() {
-  const auto netlink = io::Netlink::open();
-  if (!netlink) return {};
-  auto out = (*netlink)->routes().value_or(std::vector<io::Route>());
-  std::erase_if(out, [](const io::Route& route) {
-    return !io::is_overlay_table(route.table) || route.type != io::RouteType::kUnreachable;
-  });
+  std::vector<io::Route> out = routes_of_all_nodes();
+  std::erase_if(out,
+                [](const io::Route& route) { return route.type != io::RouteType::kUnreachable; });
   return out;
+}
+
+bool HostRoutes::has_default_route() const {
+  return std::ranges::any_of(routes_of_all_nodes(), [&](const io::Route& route) {
+    return owns(route.table) && is_exit(route.target);
+  });
+}
+
+void HostRoutes::remove_others(io::InterfaceIndex device) const {
+  std::set<std::uint32_t> tables;
+  for (const io::Route& route : routes_of_all_nodes()) {
+    if (route.index == device && !owns(route.table)) tables.insert(route.table / 2 * 2);
+  }
+  for (const std::uint32_t table : tables) (void)HostRoutes(table).apply();
 }
 
 io::Route HostRoutes::to_route(const Entry& entry) const {

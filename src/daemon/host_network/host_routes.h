@@ -38,6 +38,11 @@ class HostRoutes {
   std::optional<std::uint32_t> blocking_table() const;
   // Asks the kernel for the unreachable routes of all nodes.
   static std::vector<io::Route> blocking_routes();
+  // Asks the kernel whether internet traffic enters the tunnel or is rejected.
+  bool has_default_route() const;
+  // Removes the routes and rules of any other tables that lead into `device`. A node whose state
+  // directory was deleted has left those.
+  void remove_others(io::InterfaceIndex device) const;
   bool is_empty() const { return routes_.empty(); }
   // Makes the kernel match the plan. Errors: as io::Netlink.
   Result<void, Error> apply();

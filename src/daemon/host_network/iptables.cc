@@ -99,10 +99,6 @@ void remove_iptables_rules(const std::function<bool(const std::string&)>& is_orp
   }
 }
 
-IptablesRules::~IptablesRules() {
-  remove_iptables_rules([&](const std::string& device) { return device == device_; });
-}
-
 Repair IptablesRules::apply(const std::vector<Opening>& openings) {
   auto current = std::pair(openings, ruleset_generation());
   const Instant now = io::now();

@@ -19,11 +19,8 @@ void remove_iptables_rules(const std::function<bool(const std::string& device)>&
 class IptablesRules {
  public:
   explicit IptablesRules(std::string device) : device_(std::move(device)) {}
-  // Removes the rules.
-  ~IptablesRules();
-  IptablesRules(const IptablesRules&) = delete;
 
-  // Replaces all rules of the device, also those from a saved ruleset or a killed daemon.
+  // Replaces all rules of the device, also those from a saved ruleset or an earlier daemon.
   // Idempotent, and runs no program if nothing has changed. Errors: as run_netfilter_program().
   Repair apply(const std::vector<Opening>& openings);
 

@@ -6,6 +6,8 @@
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
+#include <fcntl.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,12 +19,14 @@
 #include "base/reader.h"
 #include "io/as_invoker.h"
 #include "io/clock.h"
-#include "io/linux/child_process.h"
 #include "io/linux/netlink_message.h"
 #include "io/linux/privileges.h"
+#include "io/system_error.h"
 
 namespace ginnel::daemon {
 namespace {
+
+using io::find_attribute;
 
 constexpr const char* kProgramDirectories[] = {"/usr/sbin/", "/sbin/"};
 constexpr std::pair<std::uint8_t, std::string_view> kIpFamilies[] = {
@@ -31,14 +35,6 @@ constexpr std::pair<std::uint8_t, std::string_view> kIpFamilies[] = {
 std::atomic<Nanoseconds> nft_deadline = Nanoseconds::max();  // since Instant{}
 
 bool is_nft_overdue() { return io::now() - Instant{} >= nft_deadline.load(); }
-
-ConstBytes find_attribute(ConstBytes attributes, unsigned wanted) {
-  ConstBytes out;
-  io::for_each_attribute(attributes, [&](unsigned type, ConstBytes value) {
-    if (type == wanted) out = value;
-  });
-  return out;
-}
 
 std::string string_attribute(ConstBytes attributes, unsigned type) {
   const std::string_view text = as_string_view(find_attribute(attributes, type));
@@ -86,6 +82,20 @@ ByteVector read_snapshot(const std::string& table) {
   return out;
 }
 
+Result<io::ChildProcess, Error> spawn_netfilter_program(const std::string& name,
+                                                        std::vector<std::string> arguments,
+                                                        io::ChildProcess::Options options) {
+  options.mode = io::ChildProcess::Mode::kCapture;
+  options.inherit_environment = false;
+  options.capability = CAP_NET_ADMIN;
+  arguments.emplace(arguments.begin());
+  for (const char* directory : kProgramDirectories) {
+    arguments.front() = directory + name;
+    if (auto child = io::ChildProcess::spawn(arguments, options)) return child;
+  }
+  return Fail(Error{Errc::kPermission, "cannot run " + name, "apt install nftables"});
+}
+
 }  // namespace
 
 void set_nft_deadline(std::optional<Instant> deadline) {
@@ -99,23 +109,15 @@ Result<std::string, Error> run_netfilter_program(const std::string& name,
   if (is_nft_overdue()) return Fail(timeout);
   // The owner of the node's directory could trace a child that runs as that user.
   const io::AsInvoker invoker;
-  arguments.emplace(arguments.begin());
-  for (const char* directory : kProgramDirectories) {
-    arguments.front() = directory + name;
-    auto child = io::ChildProcess::spawn(arguments, {.mode = io::ChildProcess::Mode::kCapture,
-                                                     .environment = {},
-                                                     .inherit_environment = false,
-                                                     .capability = CAP_NET_ADMIN});
-    if (!child) continue;
-    auto output = child->communicate(input, SIZE_MAX, is_nft_overdue);
-    if (!output) child->signal(SIGKILL);
-    const io::ExitStatus status = child->wait();
-    if (!output) return Fail(timeout);
-    if (status.code == 0) return *std::move(output);
-    return Fail(Error{Errc::kPermission, name + " failed: " + output->substr(0, output->find('\n')),
-                      "this requires CAP_NET_ADMIN and a kernel with nftables and NAT support"});
-  }
-  return Fail(Error{Errc::kPermission, "cannot run " + name, "apt install nftables"});
+  auto child = spawn_netfilter_program(name, std::move(arguments), {.environment = {}});
+  if (!child) return Fail(child.error());
+  auto output = child->communicate(input, SIZE_MAX, is_nft_overdue);
+  if (!output) child->signal(SIGKILL);
+  const io::ExitStatus status = child->wait();
+  if (!output) return Fail(timeout);
+  if (status.code == 0) return *std::move(output);
+  return Fail(Error{Errc::kPermission, name + " failed: " + output->substr(0, output->find('\n')),
+                    "this requires CAP_NET_ADMIN and a kernel with nftables and NAT support"});
 }
 
 std::uint32_t ruleset_generation() {
@@ -179,6 +181,43 @@ NftCounters NftTable::drops() const {
     if (name.starts_with(kPrefix)) out[name.substr(kPrefix.size())] += packets;
   }
   return out;
+}
+
+Result<void, Error> TransientNftTable::load(const std::string& body) {
+  if (pollfd exit{remover_ ? remover_->fd() : -1, POLLIN, 0}; ::poll(&exit, 1, 0) > 0)
+    stop_remover();
+  if (!body.empty() && !remover_) {
+    if (auto started = start_remover(); !started) return started;
+  }
+  const auto done = table_.load(body);
+  if (done && body.empty()) stop_remover();
+  return done;
+}
+
+// nft runs a script only once its input has ended, and the kernel ends it when this process dies.
+Result<void, Error> TransientNftTable::start_remover() {
+  const std::string script = table_.script("");
+  int ends[2] = {-1, -1};
+  (void)::pipe2(ends, O_CLOEXEC);
+  const io::Fd reader(ends[0]);
+  io::Fd writer(ends[1]);
+  if (!writer || ::write(writer.get(), script.data(), script.size()) < 0)
+    return Fail(io::system_error(errno, Errc::kInternal, "open a pipe to nft"));
+  const io::AsInvoker invoker;
+  auto child = spawn_netfilter_program(
+      "nft", {"--file=-"}, {.environment = {}, .input = &reader, .outlives_parent = true});
+  if (!child) return Fail(child.error());
+  remover_ = *std::move(child);
+  remover_input_ = std::move(writer);
+  return {};
+}
+
+void TransientNftTable::stop_remover() {
+  if (!remover_) return;
+  remover_->signal(SIGKILL);
+  remover_->wait();
+  remover_.reset();
+  remover_input_.close();
 }
 
 NftMonitor::NftMonitor()

@@ -11,6 +11,7 @@
 #include "base/bytes.h"
 #include "base/instant.h"
 #include "io/fd.h"
+#include "io/linux/child_process.h"
 
 namespace ginnel::daemon {
 
@@ -51,6 +52,25 @@ class NftTable {
   ByteVector snapshot_;              // the kernel's form of body_
   std::uint64_t version_ = 0;
   NftCounters earlier_drops_;
+};
+
+// A table that is deleted when this object or its process ends, even by SIGKILL.
+class TransientNftTable {
+ public:
+  explicit TransientNftTable(NftTable table) : table_(std::move(table)) {}
+  ~TransientNftTable() { (void)load(""); }
+  TransientNftTable(const TransientNftTable&) = delete;
+
+  // See NftTable::load().
+  Result<void, Error> load(const std::string& body);
+
+ private:
+  Result<void, Error> start_remover();
+  void stop_remover();
+
+  NftTable table_;
+  std::optional<io::ChildProcess> remover_;
+  io::Fd remover_input_;
 };
 
 // Notices the changes that any program makes to the ruleset.

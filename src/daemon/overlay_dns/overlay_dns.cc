@@ -2,9 +2,12 @@
 
 #include "base/internet.h"
 #include "base/route_rule.h"
+#include "daemon/dns/hosts_file.h"
+#include "daemon/host_network/conntrack.h"
 #include "daemon/routing/network_planner.h"
 #include "io/clock.h"
 #include "node/client_dns.h"
+#include "node/paths/hub_client/hub_client.h"
 #include "node/reporting/status_view.h"
 #include "node/routing/acl/acl_enforcer.h"
 
@@ -14,6 +17,9 @@ namespace {
 // How long a failed query shows that its domain is in use.
 constexpr Nanoseconds kMissedDomainLifetime = 5min;
 
+// The C library reads all of /etc/hosts for each lookup.
+constexpr std::size_t kOfflineMembersMax = 4096;
+
 // A client's exit node applies to its queries only if its packets go there too.
 const node::RouteTable::Route* route_for_query(const node::Node& node, const Address& client,
                                                const Address& resolver) {
@@ -22,14 +28,20 @@ const node::RouteTable::Route* route_for_query(const node::Node& node, const Add
   return is_unused ? node.routes().find_route(resolver) : route;
 }
 
+// read_resolv_conf() skips an address with a zone.
+bool has_only_link_local_resolvers() {
+  return read_resolv_conf("/etc/resolv.conf").empty() &&
+         read_system_file("/etc/resolv.conf").contains("fe80:");
+}
+
 }  // namespace
 
-void OverlayDns::open_relay() {
+void OverlayDns::open() {
+  saved_tags_.load();
   relay_.emplace(engine_, DnsRelay::Options{std::bind_front(&OverlayDns::names, this),
                                             [this] { return routes_ != nullptr; }});
 }
 
-// Hubs also know who holds the names of offline nodes, but publish only those of their peers.
 std::optional<NameTable::Member> OverlayDns::member(const std::string& name) const {
   const node::Node& node = engine_.node();
   if (wire::is_tag_target(name)) {
@@ -43,10 +55,61 @@ std::optional<NameTable::Member> OverlayDns::member(const std::string& name) con
   if (holder->id == node.self().id) return NameTable::Member{holder->addresses};
   // In a shared-secret network, any member can sign for a name.
   const bool has_admins = !node.authority().uses_shared_secret();
-  if (holder->id.is_nil()) return NameTable::Member{holder->addresses, !has_admins};
-  const node::Peer* peer = node.directory().find(holder->id);
-  if (!peer || !node.is_allowed(holder->id)) return std::nullopt;
-  return NameTable::Member{holder->addresses, !has_admins || !peer->record.is_name_approved};
+  const node::Pins::Entry* pin = node.pins().find(holder->id);
+  if (pin && !node.is_allowed(holder->id)) return std::nullopt;
+  const bool is_assigned =
+      has_admins && (!pin || node.authority().is_name_approved(pin->provenance));
+  return NameTable::Member{holder->addresses, is_assigned || may_reach(name, *holder)};
+}
+
+// A member can choose the name of a host on the LAN. It must not thereby take that name from the
+// nodes that have nothing to do with it.
+bool OverlayDns::may_reach(const std::string& name, const node::NameHolder& holder) const {
+  const node::Node& node = engine_.node();
+  const node::AclEnforcer& access = node.access();
+  if (!access.access_policy()) return true;
+  acl::Principal to{.id = holder.id, .name = name, .addresses = holder.addresses};
+  if (node.directory().find(holder.id)) {
+    to = access.principal_of(holder.id);
+  } else if (const node::Pins::Entry* pin = node.pins().find(holder.id)) {
+    to.tags = saved_tags_.of(holder.id);
+    to.former_ids = pin->provenance.predecessors;
+    to.owner = node.authority().tenure_of(pin->provenance).owner.name;
+  } else if (const auto client = access.find_principal(name)) {
+    to = *client;
+  }
+  const acl::Principal from = access.principal_of(node.self().id);
+  const auto carries_ip = [](const acl::Service& service) {
+    return service.kind == acl::Service::Kind::kAny || service.kind == acl::Service::Kind::kIp;
+  };
+  const auto allows = [&](const acl::Rules& rules) {
+    return rules.empty() || std::ranges::any_of(rules, [&](const acl::Rule& rule) {
+             return std::ranges::any_of(rule.what, carries_ip) && rule.connects(from, to);
+           });
+  };
+  const acl::Policy& policy = access.access_policy()->filter.policy();
+  return allows(policy.network) && allows(policy.local);
+}
+
+wire::DnsSettings::ByName<NameTable::Member> OverlayDns::offline_members() const {
+  const node::Node& node = engine_.node();
+  wire::DnsSettings::ByName<NameTable::Member> out;
+  for (const auto& [address, id] : node.pins().addresses()) {
+    if (out.size() == kOfflineMembersMax) break;
+    if (!address.is_v4() || id == node.self().id || node.directory().find(id)) continue;
+    const std::string name = node.pins().name_of(id);
+    if (auto found = member(name)) out[name] = *std::move(found);
+  }
+  return out;
+}
+
+bool OverlayDns::check_offline_members() {
+  const node::Node& node = engine_.node();
+  saved_tags_.save();
+  const std::pair current(node.authority().set().additions(), node.pins().size());
+  if (std::exchange(records_and_pins_, current) == current) return false;
+  const auto before = std::exchange(offline_members_, offline_members());
+  return std::exchange(has_lost_peer_, false) || before != offline_members_;
 }
 
 void OverlayDns::invalidate() {
@@ -56,6 +119,7 @@ void OverlayDns::invalidate() {
   for (const std::string& tag : engine_.node().dns().service_tags()) tagged_[tag];
   for (const auto& [id, peer] : engine_.node().directory().peers()) {
     peer_names_[id] = peer.record.name;
+    saved_tags_.update(id);
     for (auto& [tag, ids] : tagged_) {
       if (has_tag(peer.record.tags, tag)) ids.insert(id);
     }
@@ -66,6 +130,8 @@ std::optional<std::set<std::string>> OverlayDns::update_peer(const Id& id) {
   const node::Node& node = engine_.node();
   const node::Peer* peer = node.directory().find(id);
   const auto before = peer_names_.extract(id);
+  saved_tags_.update(id);
+  has_lost_peer_ |= !peer;
   // The names of WireGuard clients come and go with their gateway.
   const auto is_client = [&](const auto& entry) { return entry.second.gateway == id; };
   if ((!peer || !before) && std::ranges::any_of(node.wg_clients().clients().all(), is_client))
@@ -90,9 +156,7 @@ NameTable::Sources OverlayDns::sources() const {
       runtime::hub_sources(engine_.config(), engine_.startup_state().identity.enrollment),
       node.authority());
   const auto proxy = engine_.proxy();
-  NameTable::Sources out{{},
-                         node.dns(),
-                         node.local_endpoints().overlay(),
+  NameTable::Sources out{offline_members(), node.dns(), node.local_endpoints().overlay(),
                          underlay_names(hubs, proxy ? proxy->host_port : "")};
   const auto add = [&](const std::string& name) {
     if (auto found = member(name)) out.members[name] = *std::move(found);
@@ -100,6 +164,8 @@ NameTable::Sources OverlayDns::sources() const {
   add(node.self().name);
   for (const PeerInfo& peer : node.status().snapshot(io::now()).peers) add(peer.name);
   for (const std::string& tag : node.dns().service_tags()) add(tag);
+  for (const auto& [id, hosts] : node.hub_client().learned_hosts())
+    out.underlay_names.merge(underlay_names({runtime::HubSource{.addresses = hosts}}, ""));
   // An office's resolver would return the internal address of these endpoints.
   if (const auto& hub = engine_.config().hub) {
     for (const config::HubAddress& own : hub->public_addresses) out.underlay_names.insert(own.host);
@@ -322,8 +388,19 @@ bool OverlayDns::may_recurse(const Address& client) const {
          routes_->origin_of(client).value_or(kUnlistedGuest) != kUnlistedGuest;
 }
 
+std::optional<Error> OverlayDns::redirection_error() const {
+  if (!serves_host_ || !routes_) return std::nullopt;
+  std::optional<Error> cause = failure_ ? failure_ : routes_->redirection_failure();
+  if (!cause && has_only_link_local_resolvers())
+    cause = Error{Errc::kUnreachable, "this host has only link-local DNS servers", ""};
+  if (!cause) return std::nullopt;
+  return Error{Errc::kUnreachable,
+               "queries for split domains go to this host's usual DNS servers: " + cause->text,
+               "install systemd-resolved"};
+}
+
 bool OverlayDns::is_needed() const {
-  if (routes_ && routes_->serves_guests()) return true;
+  if (routes_ && (routes_->serves_guests() || serves_host_)) return true;
   return is_exit_node() || engine_.node().wg_clients().is_gateway();
 }
 
@@ -331,7 +408,9 @@ void OverlayDns::update(const std::vector<Address>& addresses) {
   update_servers(addresses);
   std::set<Address> listening;
   for (const auto& each : servers_) listening.insert(each->local().address);
-  if (routes_) routes_->set_dns_addresses(std::move(listening));
+  if (!routes_) return;
+  routes_->set_dns_addresses(std::move(listening));
+  routes_->set_redirects_dns(serves_host_);
 }
 
 void OverlayDns::update_servers(const std::vector<Address>& addresses) {
@@ -341,7 +420,7 @@ void OverlayDns::update_servers(const std::vector<Address>& addresses) {
   std::optional<Error> error;
   if (addresses.empty()) error = Error{Errc::kNoTun, "no TUN device", ""};
   while (!error && servers_.size() < addresses.size()) {
-    if (auto opened = open(addresses[servers_.size()])) {
+    if (auto opened = open_server(addresses[servers_.size()])) {
       servers_.push_back(*std::move(opened));
     } else {
       error = opened.error();
@@ -358,11 +437,19 @@ void OverlayDns::update_servers(const std::vector<Address>& addresses) {
 }
 
 // On an exit node, the firewall and the access rules decide which packets reach the socket.
-Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& address) {
+Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open_server(const Address& address) {
   const auto is_client = [this](const Address& source) {
     if (std::ranges::any_of(engine_.node().routes().policy().advertised, is_exit)) return true;
     const node::Session* peer = engine_.node().wg_clients().find_by_address(source);
     return peer ? peer->has_mesh_access() : is_local_client(source);
+  };
+  // A program may have chosen its server, and a local resolver's queries must not return to it.
+  const auto original_server = [address](const Endpoint& client, dns::Transport transport) {
+    if (client.address != address) return std::optional<Endpoint>();
+    const auto found = original_destination(
+        transport == dns::Transport::kTcp ? io::Transport::kTcp : io::Transport::kUdp, client,
+        {address, kOverlayDnsPort});
+    return found && found->port == kDnsPort ? found : std::nullopt;
   };
   return DnsServer::open(
       engine_.loop(),
@@ -375,7 +462,8 @@ Result<std::unique_ptr<DnsServer>, Error> OverlayDns::open(const Address& addres
        .on_no_response = std::bind_front(&OverlayDns::handle_no_response, this),
        .prepare = [this](const std::string& name) { return look_up(names(), name); },
        .exit_resolvers = std::bind_front(&OverlayDns::exit_resolvers, this),
-       .relay_for = std::bind_front(&OverlayDns::relay_for, this)});
+       .relay_for = std::bind_front(&OverlayDns::relay_for, this),
+       .original_server = original_server});
 }
 
 }  // namespace ginnel::daemon

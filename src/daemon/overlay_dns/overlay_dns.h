@@ -1,9 +1,11 @@
 // Derives the network's names from the node, and serves them on kOverlayDnsPort while this node has
-// WireGuard clients or guests (containers and VMs), or is an exit node. Event loop thread only.
+// WireGuard clients or guests (containers and VMs), is an exit node, or answers its host's queries.
+// Event loop thread only.
 #pragma once
 #include "daemon/dns/dns_server.h"
 #include "daemon/dns/split_monitor.h"
 #include "daemon/overlay_dns/dns_relay.h"
+#include "daemon/overlay_dns/saved_tags.h"
 #include "node/routing/lookups.h"
 #include "runtime/engine/engine.h"
 
@@ -19,7 +21,7 @@ class OverlayDns {
       : engine_(engine), routes_(routes), lookups_(lookups), resume_(std::move(resume)) {}
 
   // Call once the engine is open, and before update().
-  void open_relay();
+  void open();
   // Returns true if the event was for the DnsRelay.
   bool handle(const node::Event& event) { return relay_ && relay_->handle(event); }
 
@@ -33,6 +35,9 @@ class OverlayDns {
   std::optional<std::set<std::string>> update_peer(const Id& id);
   // Takes a name or the tag of a service. Returns nullopt if it is not published.
   std::optional<NameTable::Member> member(const std::string& name) const;
+  // Call every few seconds, since no event reports a change of a member that is not in the
+  // directory. Returns true if invalidate() is needed.
+  bool check_offline_members();
   // Returns false while the hubs are asked for a member that `table` needs to answer for `name`.
   bool look_up(const NameTable& table, const std::string& name);
 
@@ -50,6 +55,12 @@ class OverlayDns {
   // Set while resolvers have a route but do not respond.
   std::optional<ResolverProblem> silent_resolver() const;
 
+  // Whether the host's DNS queries are redirected to this server. Takes effect with update().
+  void set_serves_host(bool serves) { serves_host_ = serves; }
+  bool serves_host() const { return serves_host_; }
+  // Set while queries for split domains can escape that redirection.
+  std::optional<Error> redirection_error() const;
+
   bool is_needed() const;
   // Call when clients or routes change. `addresses` are the TUN device's addresses.
   void update(const std::vector<Address>& addresses);
@@ -59,7 +70,9 @@ class OverlayDns {
   const std::optional<Error>& failure() const { return failure_; }
 
  private:
-  Result<std::unique_ptr<DnsServer>, Error> open(const Address& address);
+  Result<std::unique_ptr<DnsServer>, Error> open_server(const Address& address);
+  wire::DnsSettings::ByName<NameTable::Member> offline_members() const;
+  bool may_reach(const std::string& name, const node::NameHolder& holder) const;
   void update_servers(const std::vector<Address>& addresses);
   bool may_recurse(const Address& client) const;
   bool is_exit_node() const;
@@ -86,6 +99,12 @@ class OverlayDns {
   std::optional<DnsRelay> relay_;                    // outlives the servers' queries
   std::vector<std::unique_ptr<DnsServer>> servers_;  // one per address
   std::optional<Error> failure_;
+  bool serves_host_ = false;
+  SavedTags saved_tags_{engine_};
+  // As of the last check_offline_members().
+  wire::DnsSettings::ByName<NameTable::Member> offline_members_;
+  std::pair<std::uint64_t, std::size_t> records_and_pins_;
+  bool has_lost_peer_ = false;                   // from the directory, since then
   std::map<std::string, Instant> missed_until_;  // by domain, after a query has failed
 };
 

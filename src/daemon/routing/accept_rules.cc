@@ -39,6 +39,14 @@ std::vector<AcceptRule> accept_rules(const runtime::Engine& engine) {
                           : remembered_rules(engine.startup_state().store.directory()));
 }
 
+std::set<Prefix> named_subnets(const std::vector<AcceptRule>& rules) {
+  std::set<Prefix> out;
+  for (const AcceptRule& rule : rules) {
+    if (rule.range && !rule.is_for_exit() && rule.applies_to(*rule.range)) out.insert(*rule.range);
+  }
+  return out;
+}
+
 bool is_advertised(const node::Node& node, const AcceptRule& rule) {
   return std::ranges::any_of(node.routes().entries(), [&](const node::RouteEntry& entry) {
     return rule.applies_to(entry.range) && node.routes().selects(rule, entry.router);
@@ -71,8 +79,9 @@ void remember_assigned_exit(runtime::Engine& engine, const std::function<void()>
     if (written) {
       on_changed();
       remember_assigned_exit(engine, on_changed);  // the policy may have changed meanwhile
-    } else if (is_assigned && uses_kill_switch(engine)) {
-      spdlog::warn("the kill switch will not cover the next boot: {}", written.error().text);
+    } else if (is_assigned) {
+      spdlog::warn("internet traffic will bypass the exit node during the next boot: {}",
+                   written.error().text);
     }
   });
 }

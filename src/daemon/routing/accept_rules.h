@@ -8,6 +8,8 @@ namespace ginnel::daemon {
 std::vector<AcceptRule> accept_rules(const config::Config::Routes& routes,
                                      const std::vector<AcceptRule>& assigned);
 std::vector<AcceptRule> accept_rules(const runtime::Engine& engine);
+// The subnets that the rules accept as a whole.
+std::set<Prefix> named_subnets(const std::vector<AcceptRule>& rules);
 // Whether a router that the rule selects advertises a route within its range.
 bool is_advertised(const node::Node& node, const AcceptRule& rule);
 // The name that a node had, if `selector` is the Id of a revoked one. Otherwise empty.
@@ -17,8 +19,8 @@ inline bool uses_kill_switch(const runtime::Engine& engine) {
   return engine.config().routes.kill_switch && uses_exit(engine);
 }
 
-// Notes in the state directory whether the policy assigns an exit node, since the kill switch has
-// to work without the records. Calls `on_changed` once a change of the note is on disk.
+// Notes in the state directory whether the policy assigns an exit node, since the host has to be
+// protected without the records. Calls `on_changed` once a change of the note is on disk.
 void remember_assigned_exit(runtime::Engine& engine, const std::function<void()>& on_changed);
 // Like uses_exit(), before the daemon has started.
 bool will_use_exit(const config::Config& config, const std::filesystem::path& state_directory);

@@ -1,6 +1,8 @@
 #include "daemon/routing/network_applier.h"
 
 #include "base/internet.h"
+#include "daemon/dns/dns_server.h"
+#include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/time_servers.h"
 #include "daemon/tun/tun_repair.h"
 #include "io/linux/port_owner.h"
@@ -11,8 +13,9 @@ NetworkApplier::NetworkApplier(const std::filesystem::path& state_directory, Tun
                                KillSwitch& kill_switch)
     : tun_(tun),
       kill_switch_(kill_switch),
-      host_(state_directory, tun.device().name(), tun.is_persistent()),
+      host_(state_directory, tun.device().name()),
       iptables_(tun.device().name()),
+      dns_table_(dns_table_of(tun.device().name())),
       monitor_(tun.device()) {}
 
 NetworkApplier::Report NetworkApplier::apply(Desired desired) {
@@ -50,6 +53,7 @@ NetworkApplier::Report NetworkApplier::apply(Desired desired) {
                      host_.main_table(), setting);
   }
   if (!readdressed) out.device = {"the node has a new address", readdressed.error()};
+  if (const auto done = redirect_dns(desired); !done) out.dns_failure = done.error();
 
   out.addresses = tun_.addresses();
   out.loosened_interfaces = host_.loosened_interfaces();
@@ -70,16 +74,22 @@ Result<void, Error> NetworkApplier::change_addresses(Desired desired) {
 
 HostConfigurator::Outcome NetworkApplier::configure(Desired& desired) {
   // An address that the node has given up needs protection for as long as the device has it.
-  for (const Address& own : tun_.reachable(tun_.addresses()))
-    desired.firewall.own.insert(Prefix::host(own));
+  for (const Address& own : tun_.addresses()) desired.firewall.own.insert(Prefix::host(own));
   auto out = host_.apply(desired.firewall, desired.network.interfaces,
-                         {.has_ipv6 = tun_.families().v6,
+                         {.has_ipv6 = tun_.has_ipv6(),
                           .kill_switch = desired.kill_switch,
                           .has_addresses = tun_.is_active()});
-  // The main table now blocks new flows, so none can start after the kill switch has listed the
-  // TCP servers. KillSwitch::take_repair() reports a failure.
+  // KillSwitch::take_repair() reports a failure.
   (void)(desired.kill_switch ? kill_switch_.load(desired.firewall) : kill_switch_.unload());
   return out;
+}
+
+Result<void, Error> NetworkApplier::redirect_dns(const Desired& desired) {
+  if (!desired.redirects_dns || desired.firewall.dns_addresses.empty()) return dns_table_.load("");
+  std::vector<Address> resolvers;
+  for (const Endpoint& server : read_resolv_conf("/etc/resolv.conf"))
+    resolvers.push_back(server.address);
+  return dns_table_.load(desired.firewall.dns_table(resolvers));
 }
 
 }  // namespace ginnel::daemon

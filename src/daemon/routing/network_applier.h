@@ -1,6 +1,6 @@
 // Applies what the NetworkPlanner wants to the kernel: the firewall, forwarding, routes, the kill
-// switch, iptables and the TUN device, in that order. Runs on a Reconciler's thread, and knows
-// nothing of the node. Destruction reverts all changes but a kill switch.
+// switch, iptables, the TUN device and the redirection of DNS, in that order. Runs on a
+// Reconciler's thread, and knows nothing of the node. Only the redirection ends with this object.
 #pragma once
 #include "daemon/host_network/host_configurator.h"
 #include "daemon/host_network/iptables.h"
@@ -16,6 +16,7 @@ class NetworkApplier {
     Firewall firewall;  // apply() fills in the parts that it reads from the host
     runtime::HostNetwork network;
     std::vector<Address> addresses;  // the node's
+    bool redirects_dns = false;      // the host's queries, to the overlay's DNS server
     bool serves_guests = false;      // with the overlay's DNS server
     bool kill_switch = false;
     bool requires_firewall = true;  // tun.require_firewall
@@ -24,6 +25,7 @@ class NetworkApplier {
   struct Report {
     HostConfigurator::Outcome outcome;
     Repair device, iptables;
+    std::optional<Error> dns_failure;
     std::vector<Address> addresses;       // the node's, as far as the device has followed them
     std::set<Address> foreign_resolvers;  // those on which another program has port 53
     // See HostConfigurator.
@@ -43,11 +45,13 @@ class NetworkApplier {
  private:
   HostConfigurator::Outcome configure(Desired& desired);
   Result<void, Error> change_addresses(Desired desired);
+  Result<void, Error> redirect_dns(const Desired& desired);
 
   TunLink& tun_;
   KillSwitch& kill_switch_;
   HostConfigurator host_;
-  IptablesRules iptables_;  // relies on host_'s tables, so it is destroyed first
+  IptablesRules iptables_;
+  TransientNftTable dns_table_;
   ForwardingMonitor monitor_;
 };
 

@@ -1,5 +1,7 @@
 #include "daemon/routing/network_planner.h"
 
+#include <spdlog/spdlog.h>
+
 #include "base/host_port.h"
 #include "base/internet.h"
 #include "base/problems.h"
@@ -21,25 +23,6 @@ std::optional<Error> error_with_context(const std::optional<Error>& error,
                                         const std::string& context) {
   if (!error) return std::nullopt;
   return Error{error->code, context + ": " + error->text, *error};
-}
-
-// The advertised subnets that the node accepts, including those in conflict with a local range.
-Ranges accepted_subnets(const node::Node& node) {
-  Ranges out;
-  for (const node::RouteEntry& entry : node.routes().entries()) {
-    if (entry.is_accepted && !is_exit(entry.range)) out.insert(entry.range);
-  }
-  return out;
-}
-
-// With the kill switch, accepted subnets enter the tunnel even if they have no router.
-Ranges pinned_subnets(const runtime::Engine& engine) {
-  if (!engine.config().routes.kill_switch) return {};
-  Ranges out = accepted_subnets(engine.node());
-  for (const AcceptRule& rule : accept_rules(engine)) {
-    if (rule.range && !rule.is_for_exit() && rule.applies_to(*rule.range)) out.insert(*rule.range);
-  }
-  return out;
 }
 
 // The addresses of members, online or not, that a LAN also claims, and those of this node.
@@ -77,7 +60,7 @@ Error overlay_overlap_error(const Address& address, const HostLayout& host) {
   return {Errc::kAddressInUse,
           "the subnet of " + address.text() + " overlaps the overlay, so " +
               (is_shared ? "its hosts that have a member's address are" : "it is") + " unreachable",
-          "renumber it, or restart without routes.kill_switch to make the overlay IPv6-only"};
+          "renumber it, or create the network with a different --cidr"};
 }
 
 // A subnet that the LAN has assigned, and an accepted route from which it takes traffic.
@@ -203,8 +186,13 @@ NetworkPlanner::NetworkPlanner(runtime::Engine& engine, TunLink& tun, KillSwitch
       repairs_(repairs),
       callbacks_(std::move(callbacks)),
       applier_(engine.startup_state().store.directory(), tun, kill_switch),
+      saved_scope_(SavedScope::read(engine.startup_state().store.directory())),
       opens_firewall_by_default_(setup::opens_firewall_by_default(engine.startup_state().store)) {
   report_.addresses = tun.addresses();
+  scope_ = saved_scope_.value_or(SavedScope());
+  scope_.device = tun.is_persistent() ? device() : "";
+  scope_.overlay_v4 = tun.options().overlay_v4;
+  scope_.client_routes = tun.options().routes;
   set_network(runtime::read_host_network().value_or(runtime::HostNetwork()));
 }
 
@@ -219,12 +207,34 @@ void NetworkPlanner::update() {
 }
 
 void NetworkPlanner::update_desired_state() {
+  scope_.addresses = engine_.node().self().addresses;
+  scope_.update_routes(engine_);  // the policy depends on the pinned subnets
   update_policy();
+  scope_.update_routes(engine_);
   report_router_changes();
-  addresses_ = engine_.node().self().addresses;
   has_kill_switch_ = uses_kill_switch(engine_);
   firewall_ = desired_firewall();
   firewall_.recovery = recovery_traffic(engine_, firewall_, reported_routers_);
+  scope_.shared_lans = overlay_lan_ranges(firewall_.host);
+  scope_.members = firewall_.scope.members;
+}
+
+// A hung disk must not hold up the repair of the firewall, so the reconciler's thread does not
+// write.
+void NetworkPlanner::save_scope() {
+  constexpr Nanoseconds kRetryInterval = 10s;
+  if (saved_scope_ == scope_ || engine_.node().self().is_ephemeral) return;
+  if (save_failed_at_ && io::now() < *save_failed_at_ + kRetryInterval) return;
+  saved_scope_ = scope_;
+  const auto write = [scope = scope_, directory = engine_.startup_state().store.directory()] {
+    return scope.write(directory);
+  };
+  engine_.disk().run(write, [this](const Result<void, Error>& written) {
+    if (written) return save_failed_at_.reset();
+    saved_scope_.reset();
+    if (!std::exchange(save_failed_at_, io::now()))
+      spdlog::warn("the next boot may not be protected: {}", written.error().text);
+  });
 }
 
 void NetworkPlanner::members_changed() {
@@ -235,6 +245,10 @@ void NetworkPlanner::set_dns_addresses(std::set<Address> addresses) {
   if (addresses == dns_addresses_) return;
   dns_addresses_ = std::move(addresses);
   reconciler_.update();
+}
+
+void NetworkPlanner::set_redirects_dns(bool redirects) {
+  if (std::exchange(redirects_dns_, redirects) != redirects) reconciler_.update();
 }
 
 void NetworkPlanner::set_served_ports(std::set<Endpoint> ports) {
@@ -252,10 +266,12 @@ Reconciler::Work NetworkPlanner::plan() {
   firewall_.dns_addresses = dns_addresses_;
   firewall_.served_ports = served_ports_;
   ping_diverted_routers();
+  save_scope();
   const NetworkApplier::Desired desired{
       .firewall = firewall_,
       .network = network_,
-      .addresses = addresses_,
+      .addresses = scope_.addresses,
+      .redirects_dns = redirects_dns_,
       .serves_guests = serves_guests(),
       .kill_switch = has_kill_switch_,
       .requires_firewall = engine_.config().tun.require_firewall,
@@ -322,28 +338,16 @@ void NetworkPlanner::update_policy() {
   engine_.node().routes().set_policy(io::now(), std::move(policy));
 }
 
-// With an exit rule, both address families are routed into the tunnel even when no exit node is
-// available, so that traffic cannot leak.
+// What is accepted enters the tunnel even if it has no router. Otherwise, a LAN could capture the
+// traffic by blocking that router or the hubs. An exit rule covers both address families.
 TunnelScope NetworkPlanner::tunnel_scope() const {
-  TunnelScope out{.device = tun_.device().index(), .uses_exit = uses_exit(engine_)};
-  out.native_ipv6 = engine_.config().routes.native_ipv6;
-  // Otherwise a LAN could capture their traffic by blocking the hubs.
-  out.subnets = engine_.node().routes().pending_subnets();
-  const io::TunSetup setup = tun_.setup_for(engine_.node().self().addresses);
-  for (const auto& own : setup.addresses) out.overlay.insert(Prefix::make(own.address, own.length));
-  for (const io::Route& route : setup.routes) out.subnets.insert(route.target);
-  for (const auto& [range, router] : reported_routers_) {
-    if (!is_exit(range)) out.subnets.insert(range);
-  }
-  for (const AdvertisedRoute& own : engine_.config().routes.advertise) {
-    if (!is_exit(own.range)) out.advertised.insert(own.range);
-  }
-  out.local = {engine_.config().routes.local.begin(), engine_.config().routes.local.end()};
-  out.trusted_interfaces = engine_.config().tun.trusted_interfaces;
-  out.pins_overlay = engine_.config().routes.kill_switch;
-  out.pinned = pinned_subnets(engine_);
-  for (const Prefix& range : out.pinned) {
-    if (!engine_.node().routes().find_conflict(range)) out.subnets.insert(range);
+  TunnelScope out = configured_scope(engine_.config(), tun_.options().setup_for(scope_.addresses));
+  out.device = tun_.device().index();
+  out.uses_exit = scope_.uses_exit;
+  if (engine_.config().routes.kill_switch) out.pinned = scope_.subnets;
+  for (const Prefix& range : scope_.subnets) {
+    if (reported_routers_.contains(range) || !engine_.node().routes().find_conflict(range))
+      out.subnets.insert(range);
   }
   return out;
 }
@@ -356,8 +360,7 @@ Firewall NetworkPlanner::desired_firewall() const {
   out.host.names[out.scope.device] = device();
   out.udp_servers = engine_.config().routes.udp_servers;
   out.scope.members = contested_members(engine_, out.host);
-  for (const Address& own : tun_.reachable(node.self().addresses))
-    out.own.insert(Prefix::host(own));
+  for (const Address& own : node.self().addresses) out.own.insert(Prefix::host(own));
   out.advertised = engine_.config().routes.advertise;
   std::ranges::stable_sort(out.advertised, std::greater(),
                            [](const auto& r) { return r.range.length; });
@@ -525,7 +528,7 @@ std::map<Prefix, Error> NetworkPlanner::broken() const {
   Ranges outside = overlay_lan_ranges(firewall_.host);
   outside.insert(firewall_.own.begin(), firewall_.own.end());
   for (const Prefix& range : firewall_.scope.overlay) {
-    if (range.address.is_v4() || tun_.families().v6) look_up(range, outside);
+    if (range.address.is_v4() || tun_.has_ipv6()) look_up(range, outside);
   }
   for (const auto& [range, router] : reported_routers_) {
     if (!is_installed(range)) continue;

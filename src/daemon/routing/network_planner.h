@@ -1,13 +1,13 @@
 // Keeps the [routes] configuration, the node and the kernel in sync. A route is withdrawn if
-// the host cannot forward it, and installed only while the node uses it. This class decides, and
-// its NetworkApplier acts.
+// the host cannot forward it, and installed for as long as the node accepts it. This class decides,
+// and its NetworkApplier acts.
 //
-// Exists while a TUN device is up; destruction reverts all host changes but a kill switch. Event
-// loop thread only.
+// Exists while a TUN device is up. Event loop thread only.
 #pragma once
 #include "daemon/host_network/reconciler.h"
 #include "daemon/routing/accept_rules.h"
 #include "daemon/routing/network_applier.h"
+#include "daemon/routing/saved_scope.h"
 #include "node/routing/routes/route_policy.h"
 #include "node/routing/routes/route_table.h"
 #include "runtime/engine/engine.h"
@@ -34,7 +34,8 @@ class NetworkPlanner {
   Reconciler::Work plan();
 
   // The node's addresses that the TUN device has.
-  std::vector<Address> device_addresses() const { return tun_.reachable(report_.addresses); }
+  std::vector<Address> device_addresses() const { return report_.addresses; }
+  const SavedScope& scope() const { return scope_; }
   // False from the selection of a router for `range` until the host has been configured for it.
   bool is_installed(const Prefix& range) const { return installed_.contains(range); }
   std::optional<Error> firewall_failure() const { return report_.outcome.firewall; }
@@ -72,6 +73,9 @@ class NetworkPlanner {
   std::optional<Origin> origin_of(const Address& address) const;
   // Sets the addresses on which the overlay's DNS server is open.
   void set_dns_addresses(std::set<Address> addresses);
+  // Sets whether the host's DNS queries go to that server.
+  void set_redirects_dns(bool redirects);
+  const std::optional<Error>& redirection_failure() const { return report_.dns_failure; }
   // Sets the sockets that ports.serve has bound.
   void set_served_ports(std::set<Endpoint> ports);
 
@@ -84,6 +88,7 @@ class NetworkPlanner {
   bool shares_overlay() const { return !firewall_.host.overlay_lans.empty(); }
   void update_policy();
   void update_desired_state();
+  void save_scope();
   void handle_report(const NetworkApplier::Report& report);
   void report_router_changes();
   void report_side_effects();
@@ -99,9 +104,12 @@ class NetworkPlanner {
   runtime::HostNetwork network_;
   // These three are derived together, so that a pass never sees one ahead of the others.
   Firewall firewall_;
-  std::vector<Address> addresses_;
+  SavedScope scope_;
   bool has_kill_switch_ = false;
+  std::optional<SavedScope> saved_scope_;  // as on disk, or on its way there
+  std::optional<Instant> save_failed_at_;
   std::set<Address> dns_addresses_;
+  bool redirects_dns_ = false;
   std::set<Endpoint> served_ports_;
   const bool opens_firewall_by_default_;
   decltype(HostLayout::addresses) known_addresses_;  // of the host, at the previous pass

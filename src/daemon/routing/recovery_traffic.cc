@@ -36,6 +36,8 @@ RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewa
                                  const std::map<Prefix, Id>& routers) {
   RecoveryTraffic out;
   const TunnelScope& scope = firewall.scope;
+  out.names = underlay_names(engine);
+  out.user = ::geteuid();
   if (!scope.uses_exit && scope.subnets.empty()) return out;
   const node::Node& node = engine.node();
   const auto hubs = node.hub_client().statuses();
@@ -57,8 +59,6 @@ RecoveryTraffic recovery_traffic(runtime::Engine& engine, const Firewall& firewa
   const bool is_cut_off =
       scope.uses_exit ? !is_served(kAllIpv4) && !is_served(kAllIpv6) : !out.stranded.empty();
   out.needs_time = is_clock_wrong && is_cut_off;
-  out.names = underlay_names(engine);
-  out.user = ::geteuid();
   return out;
 }
 

@@ -119,6 +119,18 @@ void add_unadvertised_ranges(const runtime::Engine& engine, const std::vector<Ac
   }
 }
 
+void add_withdrawn_subnets(const runtime::Engine& engine, const SavedScope& scope, Outages& out) {
+  std::vector<AcceptRule> rules;
+  for (const auto& [range, via] : scope.offered) rules.push_back({range, via});
+  for (const Prefix& range : unadvertised_ranges(engine, rules)) {
+    if (out.subjects.contains(range)) continue;
+    out.add(
+        {Errc::kUnreachable, range.text() + " has no router any more, so its traffic is dropped",
+         "advertise it again, or remove the rule that has accepted it with `ginnel route rm`"},
+        {range}, "");
+  }
+}
+
 bool has_failed(const node::Node& node, const Id& router, const Prefix& range) {
   return is_router_down(node, lookup_peer(node, router)) || node.health().is_blocked(router, range);
 }
@@ -273,7 +285,7 @@ void replace_and_log(std::vector<doc::Problem>& known, std::vector<doc::Problem>
 
 }  // namespace
 
-void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
+void RouteCoverage::check(runtime::Engine& engine, const SavedScope* scope, Nanoseconds uptime) {
   const config::Config::Routes& routes = engine.config().routes;
   const bool has_exit = uses_exit(engine);
   const store::StateStore& state = engine.startup_state().store;
@@ -290,6 +302,7 @@ void RouteCoverage::check(runtime::Engine& engine, Nanoseconds uptime) {
   Outages found;
   if (uptime >= kRouteSettleTime) {
     found = find_outages(engine);
+    if (scope) add_withdrawn_subnets(engine, *scope, found);
     replace_and_log(stale_rules_, find_stale_rules(engine));
   }
   if (uptime >= std::max(kRouteSettleTime, next_client_check_)) {

@@ -1,6 +1,7 @@
 // Finds traffic that the operator expects in the tunnel, but that no router or gateway carries.
 // Event loop thread only.
 #pragma once
+#include "daemon/routing/saved_scope.h"
 #include "local_api/doc/status.h"
 #include "runtime/engine/engine.h"
 
@@ -9,8 +10,8 @@ namespace ginnel::daemon {
 class RouteCoverage {
  public:
   // Call periodically. Logs each problem when it appears. The first call reads the database, so it
-  // must precede the event loop.
-  void check(runtime::Engine& engine, Nanoseconds uptime);
+  // must precede the event loop. `scope` is null without a TUN device.
+  void check(runtime::Engine& engine, const SavedScope* scope, Nanoseconds uptime);
   // The routes that this node uses and, on a hub, all those that the policy assigns, and the
   // gateways of all WireGuard clients.
   const std::vector<doc::Problem>& outages() const { return outages_; }

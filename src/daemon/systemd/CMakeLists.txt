@@ -4,5 +4,5 @@ if(GINNEL_WITH_SYSTEMD)
     DEPS ginnel_io spdlog::spdlog PkgConfig::GINNEL_SYSTEMD
     TESTS resolved_test.cc)
 else()
-  ginnel_module(systemd COLD SOURCES unsupported.cc DEPS ginnel_base spdlog::spdlog)
+  ginnel_module(systemd COLD SOURCES unsupported.cc DEPS ginnel_io spdlog::spdlog)
 endif()

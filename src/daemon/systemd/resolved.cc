@@ -105,14 +105,10 @@ Resolved::Resolved(sd_bus* bus) : bus_(bus) {
   (void)sd_bus_add_match(bus, nullptr, kSettingsMatch, on_bus_signal, &changed_);
 }
 
-Resolved::~Resolved() {
-  revert();
-  sd_bus_flush_close_unref(bus_);
-}
+Resolved::~Resolved() { sd_bus_flush_close_unref(bus_); }
 
 Result<void, Error> Resolved::set_link(const LinkDnsConfig& config) {
   config_ = config;
-  needs_revert_ = true;
   const Append no = [](auto* m) { return sd_bus_message_append(m, "s", "no"); };
   const std::pair<const char*, Append> settings[] = {
       // A link inherits these two, but our server offers neither TLS nor signatures.
@@ -124,7 +120,7 @@ Result<void, Error> Resolved::set_link(const LinkDnsConfig& config) {
       {"SetLinkDefaultRoute", [](auto* m) { return sd_bus_message_append(m, "b", 0); }}};
   for (const auto& [method, append] : settings) {
     if (auto done = call_for_link(bus_, method, config.link, append); !done) {
-      revert();
+      revert(config.link);
       return done;
     }
   }
@@ -169,10 +165,7 @@ std::optional<bool> Resolved::is_set() {
   return missing.empty();
 }
 
-void Resolved::revert() {
-  if (std::exchange(needs_revert_, false))
-    (void)call_for_link(bus_, "RevertLink", config_.link, {});
-}
+void Resolved::revert(std::uint32_t link) { (void)call_for_link(bus_, "RevertLink", link, {}); }
 
 bool host_uses_resolved(std::string_view resolv_conf, std::string_view nsswitch_conf) {
   const auto has_line = [](std::string_view text, std::string_view key, std::string_view word) {

@@ -1,5 +1,5 @@
 // Configures split DNS in systemd-resolved over D-Bus (org.freedesktop.resolve1(5)), like
-// `resolvectl dns` and `resolvectl domain`. The destructor reverts the link.
+// `resolvectl dns` and `resolvectl domain`. The settings outlive this object.
 //
 // Not thread-safe. Each call blocks for up to two seconds.
 #pragma once
@@ -43,13 +43,12 @@ class Resolved {
   // Whether the link still has its domains. Returns nullopt if the service does not respond.
   std::optional<bool> is_set();
   bool is_running();
+  // Removes the link's settings, whichever process has made them.
+  void revert(std::uint32_t link);
 
  private:
-  void revert();
-
   sd_bus* bus_;
   LinkDnsConfig config_;
-  bool needs_revert_ = false;
   bool changed_ = false;
 };
 

@@ -148,6 +148,7 @@ TEST(Resolved, ConfiguresAndRevertsLink) {
   {
     Resolved resolved(fake.client());
     ASSERT_TRUE(resolved.set_link(kNames));
+    resolved.revert(kNames.link);
   }
   EXPECT_EQ(fake.calls(),
             (std::vector<std::string>{"SetLinkDNSOverTLS is 7", "SetLinkDNSSEC is 7",

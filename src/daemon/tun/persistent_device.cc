@@ -2,22 +2,24 @@
 
 #include <spdlog/spdlog.h>
 
-#include "base/problems.h"
+#include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/host_journal.h"
+#include "daemon/systemd/systemd.h"
 
 namespace ginnel::daemon {
 namespace {
 
-constexpr std::string_view kAliasPrefix = "ginnel node in ";
 constexpr std::size_t kAliasPathBytesMax = 230;  // an alias has at most 255 bytes
 
 // Describes something that would be deleted with the device, or returns an empty string.
-std::string find_dependent(io::InterfaceIndex device, std::span<const io::Interface> interfaces,
-                           std::span<const io::Route> routes) {
-  for (const io::Interface& link : interfaces) {
+std::string find_dependent(io::InterfaceIndex device) {
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return "";
+  for (const io::Interface& link :
+       (*netlink)->interfaces().value_or(std::vector<io::Interface>())) {
     if (link.lower == device) return link.name;
   }
-  for (const io::Route& route : routes) {
+  for (const io::Route& route : (*netlink)->routes().value_or(std::vector<io::Route>())) {
     if (route.index == device && route.protocol != io::kKernelProtocol &&
         route.protocol != io::kGinnelProtocol)
       return "the route to " + route.target.text();
@@ -27,35 +29,27 @@ std::string find_dependent(io::InterfaceIndex device, std::span<const io::Interf
 
 }  // namespace
 
-Result<void, Error> remove_addresses(io::Netlink& netlink, io::InterfaceIndex device,
-                                     const std::vector<Address>& except) {
-  const auto addresses = netlink.addresses();
-  if (!addresses) return Fail(addresses.error());
-  for (const io::InterfaceAddress& own : *addresses) {
-    if (own.index != device || std::ranges::count(except, own.address) > 0) continue;
-    if (auto done = netlink.remove_address(own); !done) return done;
-  }
-  return {};
-}
-
-PersistentDevice::PersistentDevice(const std::filesystem::path& state_directory) {
+PersistentDevice::PersistentDevice(const std::filesystem::path& state_directory, std::string name)
+    : name_(std::move(name)) {
   std::error_code ignored;
   const std::string path = weakly_canonical(absolute(state_directory, ignored), ignored);
-  alias_ = std::string(kAliasPrefix) +
+  alias_ = std::string(kDeviceAliasPrefix) +
            path.substr(path.size() - std::min(path.size(), kAliasPathBytesMax));
 }
 
 bool PersistentDevice::is_detached(const io::Interface& link) {
-  return link.kind == "tun" && !link.lower_up && link.alias.starts_with(kAliasPrefix);
+  return is_node_device(link) && !link.lower_up;
 }
 
+// A container with the same path may be using a device with this alias. The node's own has a
+// carrier only while systemd keeps its descriptor.
 std::optional<io::Interface> PersistentDevice::find() const {
   const auto netlink = io::Netlink::open();
   if (!netlink) return std::nullopt;
   const auto interfaces = (*netlink)->interfaces();
   if (!interfaces) return std::nullopt;
   for (const io::Interface& link : *interfaces) {
-    if (link.alias == alias_ && is_detached(link)) return link;
+    if (link.alias == alias_ && (is_detached(link) || link.name == name_)) return link;
   }
   return std::nullopt;
 }
@@ -64,53 +58,43 @@ std::optional<io::Interface> PersistentDevice::find() const {
 std::unique_ptr<io::Tun> PersistentDevice::reattach(std::size_t queues) const {
   const auto link = find();
   if (!link) return nullptr;
-  (void)release(DeviceRemoval::kNever);
+  if (io::Fd stored = systemd::take_stored_descriptor()) {
+    auto tun = io::Tun::adopt(std::move(stored), queues);
+    if (tun && (*tun)->index() == link->index) return *std::move(tun);
+  }
+  if (link->lower_up) return nullptr;
   if (auto tun = io::Tun::open({.name = link->name, .queues = queues, .rejoin = true}))
     return *std::move(tun);
-  if (queues > 1) {
-    const auto removed = release(DeviceRemoval::kIfUnused);
-    if (removed) return nullptr;
-    spdlog::warn("cannot add TUN queues: {}; {}", removed.error().text,
-                 command_hint(removed.error()));
-  }
   auto tun = io::Tun::open({.name = link->name});
-  return tun ? *std::move(tun) : nullptr;
+  if (!tun) return nullptr;
+  if (queues == 1) return *std::move(tun);
+  const std::string dependent = find_dependent(link->index);
+  if (dependent.empty()) {
+    tun->reset();
+    (void)remove();
+    return nullptr;
+  }
+  spdlog::warn(
+      "cannot add TUN queues: {} depends on {}; `ginnel down --device remove` deletes both",
+      dependent, link->name);
+  return *std::move(tun);
 }
 
-// The kernel must skip the device's routes after a crash, or they would block the host's traffic.
 bool PersistentDevice::adopt(const io::Tun& tun) const {
-  for (const char* family : {"ipv4", "ipv6"}) {
-    const std::string key = family + ("/conf/" + tun.name()) + "/ignore_routes_with_linkdown";
-    if (read_net_sysctl(key) == 0 && !write_net_sysctl(key, 1)) return false;
-  }
+  // If the kernel skips the routes of a device without a carrier, the firewall rejects the packets,
+  // which ends programs that could have waited. Best effort.
+  for (const char* family : {"ipv4", "ipv6"})
+    write_net_sysctl(family + ("/conf/" + tun.name()) + "/ignore_routes_with_linkdown", 0);
   const auto netlink = io::Netlink::open();
   return netlink && (*netlink)->set_link(tun.index(), {.alias = alias_}) && tun.make_persistent();
 }
 
-Result<void, Error> PersistentDevice::release(DeviceRemoval removal) const {
+Result<void, Error> PersistentDevice::remove() const {
   const auto link = find();
   if (!link) return {};
-  const auto opened = io::Netlink::open();
-  if (!opened) return Fail(opened.error());
-  io::Netlink& netlink = **opened;
-  const auto interfaces = netlink.interfaces();
-  if (!interfaces) return Fail(interfaces.error());
-  const auto routes = netlink.routes();
-  if (!routes) return Fail(routes.error());
-  for (const io::Route& route : *routes) {
-    if (route.index != link->index || route.protocol != io::kGinnelProtocol) continue;
-    if (auto done = netlink.remove_route(route); !done) return done;
-  }
-  // The kernel deletes a device's routes together with its last address.
-  const std::string dependent = find_dependent(link->index, *interfaces, *routes);
-  if (!dependent.empty() && removal == DeviceRemoval::kNever) return {};
-  if (!dependent.empty() && removal == DeviceRemoval::kIfUnused) {
-    return Fail(Error{Errc::kConflict, dependent + " depends on " + link->name,
-                      "`ginnel down --device remove` deletes both"});
-  }
-  const auto done = removal == DeviceRemoval::kNever ? remove_addresses(netlink, link->index)
-                                                     : netlink.remove_link(link->index);
-  return done ? guard_table_of(link->name).load("") : done;
+  const auto netlink = io::Netlink::open();
+  if (!netlink) return Fail(netlink.error());
+  return (*netlink)->remove_link(link->index);
 }
 
 }  // namespace ginnel::daemon

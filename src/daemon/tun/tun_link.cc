@@ -1,7 +1,5 @@
 #include "daemon/tun/tun_link.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 
 #include "io/linux/netlink.h"
@@ -30,14 +28,6 @@ std::vector<Prefix> extra_routes(const TunLinkOptions& options,
   return out;
 }
 
-Error range_conflict_error(const Prefix& range, const std::string& consequence,
-                           const io::RangeConflict& conflict, const std::string& hint) {
-  return {Errc::kAddressInUse,
-          consequence + ": this host uses " + conflict.range.text() + " on " + conflict.interface +
-              ", which overlaps " + range.text(),
-          hint};
-}
-
 // A device that the operator created, or a kernel without IFF_MULTI_QUEUE, allows only one queue.
 Result<std::unique_ptr<io::Tun>, Error> open_queues(const io::TunOptions& options) {
   auto tun = io::Tun::open(options);
@@ -55,75 +45,67 @@ Result<std::unique_ptr<io::Tun>, Error> open_device(const std::string& name, std
 
 }  // namespace
 
-std::vector<Address> TunLink::reachable(std::vector<Address> addresses) const {
-  if (!has_ipv4_) std::erase_if(addresses, [](const Address& a) { return a.is_v4(); });
-  return addresses;
+io::TunSetup TunLinkOptions::setup_for(const std::vector<Address>& own) const {
+  io::TunSetup out;
+  out.mtu_bytes = mtu_bytes;
+  for (const Address& address : own)
+    out.addresses.push_back({.address = address, .length = range_of(*this, address).length});
+  for (const Prefix& route : extra_routes(*this, own)) out.routes.push_back({.target = route});
+  return out;
 }
 
 void TunLink::skip_conflicting_ranges(const runtime::HostNetwork& network) {
   std::span<const io::InterfaceAddress> trusted;
   if (options_.yields_to_lan) trusted = network.addresses;
-  const auto conflict_for = [&](const Prefix& range) {
-    return io::find_range_conflict(range, network.interfaces, trusted, network.routes);
-  };
-  if (const auto conflict = conflict_for(options_.overlay_v4)) {
-    has_ipv4_ = false;
-    skipped_ranges_.push_back(
-        range_conflict_error(options_.overlay_v4, "the overlay is IPv6-only", *conflict,
-                             "free up the range, or create the network with a different --cidr"));
-  }
   for (const Prefix& range : extra_routes(options_, addresses_)) {
-    const auto conflict = conflict_for(range);
+    const auto conflict =
+        io::find_range_conflict(range, network.interfaces, trusted, network.routes, tun_->index());
     if (!conflict) continue;
     std::erase(options_.routes, range);
-    skipped_ranges_.push_back(
-        range_conflict_error(range, "a WireGuard client is unreachable", *conflict,
-                             "change allowed_ips for that [[wireguard.peer]]"));
+    skipped_ranges_.emplace_back(Errc::kAddressInUse,
+                                 "a WireGuard client is unreachable: this host uses " +
+                                     conflict->range.text() + " on " + conflict->interface +
+                                     ", which overlaps " + range.text(),
+                                 "change allowed_ips for that [[wireguard.peer]]");
   }
 }
 
-io::TunSetup TunLink::setup_for(const std::vector<Address>& addresses) const {
-  io::TunSetup out;
-  out.mtu_bytes = options_.mtu_bytes;
-  for (const Address& address : reachable(addresses)) {
-    out.addresses.push_back({.address = address, .length = range_of(options_, address).length});
+// Removes what an earlier daemon has left on the device, unless this one needs it too.
+Result<void, Error> TunLink::remove_stale(io::Netlink& netlink,
+                                          const runtime::HostNetwork& network) const {
+  for (const io::Route& route : network.routes) {
+    const bool is_own = route.index == tun_->index() && route.table == io::kMainTable &&
+                        route.protocol == io::kGinnelProtocol;
+    const auto is_its_range = [&](const Address& own) {
+      return range_of(options_, own) == route.target;
+    };
+    if (!is_own || std::ranges::contains(options_.routes, route.target) ||
+        std::ranges::any_of(addresses_, is_its_range))
+      continue;
+    if (auto done = netlink.remove_route(route); !done) return done;
   }
-  for (const Prefix& route : extra_routes(options_, addresses))
-    out.routes.push_back({.target = route});
-  return out;
+  // The firewall is about to stop protecting the other addresses.
+  for (const io::InterfaceAddress& own : network.addresses) {
+    if (own.index != tun_->index() || std::ranges::contains(addresses_, own.address)) continue;
+    if (auto done = netlink.remove_address(own); !done) return done;
+  }
+  return {};
 }
 
 Result<std::unique_ptr<TunLink>, Error> TunLink::open(const TunLinkOptions& options) {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  auto network = runtime::read_host_network();
+  const auto network = runtime::read_host_network();
   if (!network) return Fail(network.error());
-  for (const io::Interface& link : network->interfaces) {
-    if (!PersistentDevice::is_detached(link)) continue;
-    const auto is_on_link = [&](const auto& entry) { return entry.index == link.index; };
-    std::erase_if(network->addresses, is_on_link);
-    std::erase_if(network->routes, is_on_link);
-  }
   std::unique_ptr<TunLink> out(new TunLink(options));
-  out->skip_conflicting_ranges(*network);
   if (auto done = out->attach(network->interfaces); !done) return Fail(done.error());
+  out->skip_conflicting_ranges(*network);
   if (out->is_persistent()) {
-    // The firewall is about to stop protecting the other addresses.
-    const auto done =
-        remove_addresses(**netlink, out->tun_->index(), out->reachable(options.addresses));
-    if (!done) return Fail(done.error());
+    if (auto done = out->remove_stale(**netlink, *network); !done) return Fail(done.error());
   }
-  if (!out->has_ipv4_ && !io::has_ipv6(out->tun_->name()))
-    return Fail(out->skipped_ranges_.front());
   const io::TunSetup link_only{.mtu_bytes = options.mtu_bytes};
   if (auto done = out->tun_->configure(**netlink, link_only); !done) return Fail(done.error());
   return out;
-}
-
-TunLink::~TunLink() {
-  if (!tun_ || !options_.persistence) return;
-  tun_.reset();
-  (void)options_.persistence->release(DeviceRemoval::kNever);
 }
 
 Result<void, Error> TunLink::attach(const std::vector<io::Interface>& interfaces) {
@@ -141,11 +123,7 @@ Result<void, Error> TunLink::attach(const std::vector<io::Interface>& interfaces
   if (!tun) return Fail(tun.error());
   tun_ = *std::move(tun);
   if (exists && named->index == tun_->index()) persistence.reset();  // the operator manages it
-  if (persistence && !persistence->adopt(*tun_)) {
-    spdlog::info("{} will not survive a restart, which requires a writable /proc/sys/net",
-                 tun_->name());
-    persistence.reset();
-  }
+  if (persistence && !persistence->adopt(*tun_)) persistence.reset();
   return {};
 }
 
@@ -160,8 +138,8 @@ Result<void, Error> TunLink::activate() {
 Result<void, Error> TunLink::change_addresses(const std::vector<Address>& addresses) {
   auto netlink = io::Netlink::open();
   if (!netlink) return Fail(netlink.error());
-  if (auto done = tun_->configure(**netlink, setup_for(addresses)); !done) return done;
-  for (const Address& address : reachable(std::exchange(addresses_, addresses))) {
+  if (auto done = tun_->configure(**netlink, options_.setup_for(addresses)); !done) return done;
+  for (const Address& address : std::exchange(addresses_, addresses)) {
     if (std::ranges::count(addresses, address) > 0) continue;
     (void)(*netlink)->remove_address(
         {.index = tun_->index(), .address = address, .length = range_of(options_, address).length});

@@ -6,7 +6,7 @@ namespace ginnel::daemon {
 namespace {
 
 bool is_supported(const TunLink& tun, const Address& address) {
-  return address.is_v4() || tun.families().v6;
+  return address.is_v4() || tun.has_ipv6();
 }
 
 // The kernel adds the route to an address's subnet, but it can be deleted independently.

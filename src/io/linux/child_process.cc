@@ -126,7 +126,7 @@ Result<ChildProcess, Error> ChildProcess::spawn(const std::vector<std::string>& 
     // The parent may have other threads, so this branch must not allocate or lock.
     if (child.has_group_) ::setpgid(0, 0);
     ::signal(SIGPIPE, SIG_DFL);
-    die_with_parent(parent);
+    if (!options.outlives_parent) die_with_parent(parent);
     if (barrier.reader) await_close(barrier);
     if (has_pipes) {
       redirect_stream(STDIN_FILENO, input.reader);

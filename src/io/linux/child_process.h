@@ -59,6 +59,8 @@ class ChildProcess {
     const Fd* input = nullptr;
     /// If set, becomes the child's stdout. With kCapture, communicate() then returns only stderr.
     const Fd* output = nullptr;
+    /// With kFilter or kCapture, the child keeps running when the spawning thread dies.
+    bool outlives_parent = false;
   };
 
   /// Executes `arguments[0]`, searching PATH, with no signals blocked and SIGPIPE at its default.

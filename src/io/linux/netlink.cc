@@ -65,14 +65,6 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
 }
 
 // Returns an empty span if the attribute is absent.
-ConstBytes find_attribute(ConstBytes attributes, unsigned wanted) {
-  ConstBytes out;
-  for_each_attribute(attributes, [&](unsigned type, ConstBytes value) {
-    if (type == wanted) out = value;
-  });
-  return out;
-}
-
 Error netlink_error(int error_number, const std::string& operation) {
   Error error = system_error(error_number, Errc::kInternal, operation);
   if (error.code == Errc::kPermission) error.hint = "requires root or CAP_NET_ADMIN";

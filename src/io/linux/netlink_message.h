@@ -70,4 +70,13 @@ void for_each_attribute(ConstBytes attributes, Visit&& visit) {
   }
 }
 
+// Returns an empty value if there is no attribute of that type.
+inline ConstBytes find_attribute(ConstBytes attributes, unsigned wanted) {
+  ConstBytes out;
+  for_each_attribute(attributes, [&](unsigned type, ConstBytes value) {
+    if (type == wanted) out = value;
+  });
+  return out;
+}
+
 }  // namespace ginnel::io

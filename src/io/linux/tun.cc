@@ -30,6 +30,10 @@ constexpr unsigned kUdp = kTunUso4 | kTunUso6;
 
 constexpr const char* kDevice = "/dev/net/tun";
 
+// After link repair fills a gap or the daemon has paused, TCP sends a whole window at once. The
+// default of 500 packets would drop part of it, where nothing can repair the loss.
+constexpr std::uint32_t kQueuePackets = 4096;
+
 Fd open_clone_device() {
   const AsInvoker invoker;
   return Fd(::open(kDevice, O_RDWR | O_CLOEXEC | O_NONBLOCK));
@@ -77,13 +81,33 @@ Result<std::unique_ptr<Tun>, Error> Tun::open(const TunOptions& options) {
   // Without IFF_TUN_EXCL, we could join another process's device and take some of its packets.
   auto tun = attach(options, IFF_MULTI_QUEUE | (options.rejoin ? 0 : IFF_TUN_EXCL));
   if (!tun) return tun;
-  if (!(*tun)->make_exclusive()) return Fail(attach_error(EBUSY, (*tun)->name_));
-  while ((*tun)->queues() < options.queues) {
-    auto next = attach({.name = (*tun)->name_, .offloads = options.offloads}, IFF_MULTI_QUEUE);
-    if (!next) return next;
-    (*tun)->other_queues_.push_back(*std::move(next));
-  }
+  if (auto added = (*tun)->add_queues(options.queues, options.offloads); !added)
+    return Fail(added.error());
   return tun;
+}
+
+Result<std::unique_ptr<Tun>, Error> Tun::adopt(Fd descriptor, std::size_t queues) {
+  ifreq request{};
+  if (::ioctl(descriptor.get(), TUNGETIFF, &request) != 0) return Fail(open_error(errno));
+  std::unique_ptr<Tun> tun(new Tun(std::move(descriptor), request.ifr_name));
+  tun->index_ = InterfaceIndex(::if_nametoindex(tun->name_.c_str()));
+  tun->negotiate_offloads();
+  // A command that arrives seconds late can be worse than a lost one.
+  ByteVector stale(kTunBufferBytes);
+  for (std::uint32_t i = 0; i < kQueuePackets && tun->read(stale).status == TunStatus::kOk;) ++i;
+  if ((request.ifr_flags & IFF_MULTI_QUEUE) == 0) return tun;
+  if (auto added = tun->add_queues(queues, true); !added) return Fail(added.error());
+  return tun;
+}
+
+Result<void, Error> Tun::add_queues(std::size_t total, bool offloads) {
+  if (!make_exclusive()) return Fail(attach_error(EBUSY, name_));
+  while (queues() < total) {
+    auto next = attach({.name = name_, .offloads = offloads}, IFF_MULTI_QUEUE);
+    if (!next) return Fail(next.error());
+    other_queues_.push_back(*std::move(next));
+  }
+  return {};
 }
 
 // Any user may add a queue to a device that has no owner (tun_not_capable in drivers/net/tun.c),
@@ -156,9 +180,6 @@ Result<void, Error> Tun::configure(Netlink& netlink, const TunSetup& setup) cons
   if (auto result = netlink.disable_link_local(index_); !result) return result;
   auto result = netlink.set_link(index_, {.mtu_bytes = setup.mtu_bytes});
   if (!result) return result;
-  // After link repair fills a gap or the daemon has paused, TCP sends a whole window at once. The
-  // default of 500 packets would drop part of it, where nothing can repair the loss.
-  constexpr std::uint32_t kQueuePackets = 4096;
   (void)netlink.set_link(index_, {.queue_packets = kQueuePackets});
   for (InterfaceAddress address : setup.addresses) {
     if (!v6 && !address.address.is_v4()) continue;

@@ -63,6 +63,9 @@ class Tun {
  public:
   // Errors: kPermission, kNoTun (no /dev/net/tun, or the name is invalid or in use).
   static Result<std::unique_ptr<Tun>, Error> open(const TunOptions& options);
+  // Takes over a device from a descriptor that has outlived the process that opened it, and
+  // discards the packets that wait there. Errors: as open().
+  static Result<std::unique_ptr<Tun>, Error> adopt(Fd descriptor, std::size_t queues);
   // A substitute that needs no privileges: each end reads the packets written to the other.
   // Supports only read(), write() and fd(), while both ends are open. Errors: kInternal.
   using Pair = std::pair<std::unique_ptr<Tun>, std::unique_ptr<Tun>>;
@@ -102,6 +105,7 @@ class Tun {
  private:
   Tun(Fd fd, std::string name) : fd_(std::move(fd)), name_(std::move(name)) {}
   static Result<std::unique_ptr<Tun>, Error> attach(const TunOptions& options, int flags);
+  Result<void, Error> add_queues(std::size_t total, bool offloads);
   void negotiate_offloads();
 
   Fd fd_;
