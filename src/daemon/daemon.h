@@ -74,6 +74,7 @@ class Daemon final : HostView, DaemonControl {
   void after_lookup(node::Lookup lookup, const std::function<void()>& task) override;
   Result<config::ReloadPlan, Error> reload() override;
   void stop(StopMode mode) override;
+  bool is_stopping() const override { return exit_.has_value(); }
 
   node::Node& node() { return engine_.node(); }
   const node::Node& node() const { return engine_.node(); }

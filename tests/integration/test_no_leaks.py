@@ -13,12 +13,12 @@ from pathlib import Path
 import pytest
 
 from support.host_lab import (CAFE, EVERYTHING, HUB, LAPTOP, OFFICE, PRINTER, WEB, Lab, assert_reaches, configure,
-                              host_state)
+                              host_state, in_mounts_of)
 from support.isolation import mount_namespace
 from support.mesh import NodeFailed
 from support.netns import call
 from support.polling import wait_for
-from support.probes import TIMEOUT, family_of, observed_source
+from support.probes import TIMEOUT, family_of, observed_source, query_dns
 
 pytestmark = pytest.mark.netns
 
@@ -144,8 +144,19 @@ def test_random_events(lab, seed, accepted):
         unplug(laptop)
         plug_in(laptop)
 
+    def visit_office():
+        """The daemon learns that the subnets are local, and stops before the laptop leaves."""
+        if not is_running(laptop):
+            return
+        laptop.ns.ip(["link add office0 up type veth peer name office1", "link set office1 up",
+                      "address add 10.1.0.50/24 dev office0", "address add fd01::50/64 dev office0 nodad"])
+        laptop.cli("config", "reload")
+        laptop.kill()
+        laptop.ns.ip(["link del office0"])
+
     always = {"reboot": lambda: reboot(laptop), "hub": restart_hub, "reconnect": reconnect,
               "withdraw": lambda: set_offer("rm"), "offer": lambda: set_offer("add"),
+              "visit the office": visit_office,
               "overlap": lambda: ip(f"address add {carrier} dev eth0"),
               "dhcp routes": lambda: ip(*(f"route add {to} via {CAFE[':' in to]} proto dhcp" for to in targets)),
               "down, keeping": lambda: laptop.cli("down", "--device", "keep"),
@@ -317,3 +328,77 @@ def test_node_replaces_the_one_whose_directory_was_deleted(lab):
     assert_reaches(laptop.ns, *lab.hub.addresses, HUB[0])
     assert lab.leaks(*PRINTER, *WEB) == PRINTER + WEB
     wait_for("one block has the names", lambda: Path(laptop.hosts).read_text().count(" begin ") == 1)
+
+
+@pytest.mark.parametrize("rule", ["10.0.0.0/8", OFFICE[0], "10.1.0.0/30"])
+def test_laptop_that_leaves_the_office_while_it_is_stopped(lab, rule):
+    laptop = lab.laptop
+    laptop.cli("route", "accept", rule, "--via", "hub")
+    link = lab.cafe.run("ip", "route", "get", LAPTOP[0]).split()[2]
+    lab.cafe.ip([f"address add {PRINTER[0]}/24 dev {link}"])
+    laptop.ns.ip(["address add 10.1.0.50/24 dev eth0"])
+    wait_for("the office is local", lambda: lab.leaks(PRINTER[0]))
+    laptop.stop()
+    assert lab.leaks(PRINTER[0])
+    laptop.ns.ip(["address del 10.1.0.50/24 dev eth0"])
+    assert not lab.leaks(PRINTER[0])
+
+
+def test_local_exceptions_survive_an_invalid_configuration(lab):
+    configure(lab.laptop, "routes.local", WEB[0])
+    lab.route(*EVERYTHING)
+    lab.laptop.stop()
+    fail_to_start(lab.laptop, "ginnel.toml")
+    assert lab.leaks(*WEB) == WEB[:1]
+
+
+def test_routes_alone_protect_a_node_without_nft(lab):
+    laptop = lab.laptop
+    lab.route(*OFFICE)
+    configure(laptop, "tun.require_firewall", "false")
+    laptop.stop()
+    laptop.ns.run("nft", "flush ruleset")
+    with mount_namespace(), Sender(lab, [*lab.hub.addresses, *PRINTER]):
+        call("mount", "--bind", "/bin/false", "/usr/sbin/nft")
+        fail_to_start(laptop, "state/identity.key")
+        laptop.up()
+    assert not leaked(lab)
+
+
+def test_ephemeral_node_leaves_nothing(lab):
+    laptop = lab.laptop
+    laptop.cli("leave", "--forget")
+    untouched = host_state(laptop), Path(laptop.hosts).read_text()
+    laptop.environment["GINNEL_TOKEN"] = lab.hub.cli("invite", "--ephemeral", "--name", "visitor").strip()
+    laptop.up()
+    lab.route(*OFFICE, *EVERYTHING)
+    wait_for("the hub has a name", lambda: "hub" in Path(laptop.hosts).read_text().split())
+    laptop.stop()
+    assert (host_state(laptop), Path(laptop.hosts).read_text()) == untouched
+
+
+@pytest.mark.requires("dnsmasq")
+def test_carrier_has_its_lease_and_dns_server_in_the_overlay(lab):
+    laptop, members = lab.laptop, [node.addresses[0] for node in (lab.hub, lab.laptop)]
+    lease, far, *_ = (f"10.66.{part}" for part in range(4) if not any(a.startswith(f"10.66.{part}.") for a in members))
+    link = lab.cafe.run("ip", "route", "get", LAPTOP[0]).split()[2]
+    lab.cafe.ip([f"address add {lease}.1/30 dev {link}", f"address add {far}.53 dev lo"])
+    lab.cafe.sysctl({"net/ipv4/conf/all/arp_ignore": 1})
+    lab.start_dnsmasq(lab.cafe, HUB[0])
+    (lab.dir / "resolv.conf").write_text(f"nameserver {far}.53\n")
+    in_mounts_of(laptop.process, f"mount --bind {lab.dir}/resolv.conf /etc/resolv.conf")
+    laptop.ns.ip([f"address add {lease}.2/30 dev eth0", f"route replace default via {lease}.1 src {LAPTOP[0]}"])
+    for change in (lambda: None, laptop.kill):
+        change()
+        wait_for("the DNS server responds", lambda: query_dns(laptop.ns, f"{far}.53", "www.example") == HUB[0])
+        assert not lab.leaks(members[0], f"{far}.54")
+
+
+def test_up_replaces_a_daemon_that_is_stopping(lab):
+    laptop = lab.laptop
+    lab.hub.kill()  # the laptop waits in vain for its farewell to be acknowledged
+    laptop.process.terminate()
+    lab.stack.callback(laptop.cli, "down")
+    laptop.cli("up")
+    assert laptop.process.wait(TIMEOUT) == 0
+    assert laptop.status()

@@ -413,7 +413,12 @@ Result<bool, Error> start_daemon(const Context& context, const daemon::DaemonOpt
   // Another daemon holds the lock without serving the socket while it starts or stops.
   constexpr auto kTransitionTimeout = 10s;
   return retry_while(Errc::kAlreadyRunning, kTransitionTimeout, [&]() -> Result<bool, Error> {
-    if (connect_to_own_node(options.paths)) return false;
+    if (auto daemon = connect_to_own_node(options.paths)) {
+      // One that is stopping still has its socket.
+      const auto kind = daemon->call({"GET", "/v1/kind"});
+      if (kind || kind.error().code != Errc::kNotRunning) return false;
+      return Fail(Error{Errc::kAlreadyRunning, "the daemon is still stopping", "ginnel up"});
+    }
     const auto started = unit ? control_unit("start", *unit) : run_in_background(options);
     if (!started) return Fail(started.error());
     return true;
@@ -425,7 +430,8 @@ Outcome protect_host(Context& context, const Arguments& arguments) {
   const auto blocked = daemon::protect_host(paths, context.get_environment);
   if (!blocked) return Fail(blocked.error());
   if (*blocked && !arguments.json)
-    context.err << "the node is not running" << daemon::blocked_note(paths.state) << "\n";
+    context.err << "the node's traffic is kept off the LAN until it starts"
+                << daemon::blocked_note(paths.state) << "\n";
   print_changed(context, arguments, *blocked);
   return 0;
 }

@@ -130,6 +130,7 @@ Outcome run_down(Context& context, const Arguments& arguments) {
   const auto stopped = ensure_stopped(
       context, arguments, {"POST", "/v1/down", action == "auto" ? "" : R"({"keep":true})"});
   const bool was_blocked = !daemon::unblock_command(paths.state).empty();
+  const bool removes = action == "remove" && daemon::is_host_protected(paths.state);
   const auto release = [&](daemon::Unblock unblock) {
     return daemon::release_exit(paths, context.get_environment, unblock);
   };
@@ -146,7 +147,7 @@ Outcome run_down(Context& context, const Arguments& arguments) {
   if (!stopped) return Fail(stopped.error());
   const std::string note = daemon::blocked_note(paths.state);
   if (!note.empty() && !arguments.json) context.err << "the node is not running" << note << "\n";
-  return report_stopped(context, arguments, *stopped || (was_blocked && note.empty()));
+  return report_stopped(context, arguments, *stopped || removes || (was_blocked && note.empty()));
 }
 
 // Asks a hub to release this node's name while it still has its keys. Returns the error on failure.
@@ -176,9 +177,10 @@ Outcome run_leave(Context& context, const Arguments& arguments) {
   const auto release_error = forget ? release_name(context, arguments) : std::nullopt;
   const auto left = ensure_stopped(context, arguments, {"POST", "/v1/leave"});
   if (!left) return Fail(left.error());
+  const bool has_changed = *left || daemon::is_host_protected(paths.state);
   if (auto cleaned = clean_up(context, arguments); !cleaned) return cleaned;
-  if (!forget) return report_stopped(context, arguments, *left);
-  if (io::is_missing(paths.state)) return report_stopped(context, arguments, *left);
+  if (!forget) return report_stopped(context, arguments, has_changed);
+  if (io::is_missing(paths.state)) return report_stopped(context, arguments, has_changed);
   if (const auto forgotten = setup::forget_network(paths); !forgotten)
     return Fail(forgotten.error());
   const auto store = store::StateStore::open(paths.state);

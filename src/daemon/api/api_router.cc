@@ -161,7 +161,11 @@ void ApiRouter::handle(const node::Event& event) {
   }
 }
 
-void ApiRouter::kind(const Responder& responder) { responder.ok(doc::encode(doc::Kind{"node"})); }
+void ApiRouter::kind(const Responder& responder) {
+  if (daemon_.is_stopping())
+    return responder.fail({Errc::kNotRunning, "the daemon is stopping", "ginnel up"});
+  responder.ok(doc::encode(doc::Kind{"node"}));
+}
 
 void ApiRouter::status(const local_api::Page& page, const Responder& responder) {
   const DaemonInfo info = daemon_.status_info(0s);

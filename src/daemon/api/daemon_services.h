@@ -61,6 +61,7 @@ class DaemonControl {
   virtual Result<config::ReloadPlan, Error> reload() = 0;
   // Leaves the network gracefully and makes Daemon::run() return.
   virtual void stop(StopMode mode) = 0;
+  virtual bool is_stopping() const = 0;
 
  protected:
   ~DaemonControl() = default;

@@ -35,6 +35,14 @@ std::vector<Endpoint> host_resolvers() {
   return out;
 }
 
+std::vector<Address> host_resolver_addresses() {
+  std::vector<Address> out;
+  for (const char* file : {"/etc/resolv.conf", kUplinkResolvConf}) {
+    for (const Endpoint& server : read_resolv_conf(file)) out.push_back(server.address);
+  }
+  return out;
+}
+
 DnsServer::DnsServer(io::EventLoop& loop, DnsServerOptions options)
     : loop_(loop),
       options_(std::move(options)),

@@ -41,6 +41,8 @@ inline constexpr const char* kUplinkResolvConf = "/run/systemd/resolve/resolv.co
 
 // Those of /etc/resolv.conf, or else the local host, as in resolv.conf(5).
 std::vector<Endpoint> host_resolvers();
+// Those of /etc/resolv.conf, and those behind systemd-resolved.
+std::vector<Address> host_resolver_addresses();
 // Reads the servers from a file in the format of resolv.conf(5).
 std::vector<Endpoint> read_resolv_conf(const char* path);
 

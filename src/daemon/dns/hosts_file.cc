@@ -71,10 +71,13 @@ Result<void, Error> edit_file(const std::filesystem::path& path, int flags, int 
   return {};
 }
 
+bool has_device(const HostsBlock& block) {
+  return ::if_nametoindex(std::string(block.device).c_str()) != 0;
+}
+
 // The device of a running node may be in another network namespace.
 bool is_stale_block(const HostsBlock& block) {
-  return !io::is_process_running(block.process) &&
-         ::if_nametoindex(std::string(block.device).c_str()) == 0;
+  return !io::is_process_running(block.process) && !has_device(block);
 }
 
 }  // namespace
@@ -149,9 +152,14 @@ bool has_stale_names(const std::filesystem::path& path) {
 }
 
 Result<void, Error> remove_stale_names(const std::filesystem::path& path) {
-  if (!has_stale_names(path)) return {};
-  return edit_file(path, 0, kLockRetries,
-                   [](const std::string& text) { return without_blocks(text, is_stale_block); });
+  const auto without_stale = [](const std::string& text) {
+    return without_blocks(text, [](const HostsBlock& block) {
+      return block.process == io::current_process_identity() ? !has_device(block)
+                                                             : is_stale_block(block);
+    });
+  };
+  if (const std::string text = read_system_file(path); without_stale(text) == text) return {};
+  return edit_file(path, 0, kLockRetries, without_stale);
 }
 
 }  // namespace ginnel::daemon

@@ -54,7 +54,8 @@ class HostsFile {
 
 // Returns true if the file has a stale block.
 bool has_stale_names(const std::filesystem::path& path);
-// Removes such blocks. Errors: as HostsFile::write().
+// Removes such blocks, and that of this process if its device is gone. Errors: as
+// HostsFile::write().
 Result<void, Error> remove_stale_names(const std::filesystem::path& path);
 
 }  // namespace ginnel::daemon

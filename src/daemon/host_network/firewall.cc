@@ -133,6 +133,7 @@ class TableWriter {
   void track_allowed_flows(int priority);
   void from_guest();
   void egress_with_exit(Table table);
+  void only_while_connected();
   void only_accepted_tcp();
   void stop_earlier_flows();
   void recovery_queries(const std::string& action);
@@ -151,6 +152,10 @@ class TableWriter {
     std::set<std::string> names;
     for (const auto index : interfaces) names.insert(name_of(index));
     return fmt::format("{{ {} }}", fmt::join(names, ", "));
+  }
+  // Matches the uplinks, including those that appear while the daemon is stopped.
+  std::string outside_interfaces() const {
+    return host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal);
   }
   void chain(const std::string& name) {
     text_ += (text_.empty() ? "chain " : "}\nchain ") + name + " {\n";
@@ -258,7 +263,7 @@ void TableWriter::egress(Table table) {
   chain("outbound", "filter", "postrouting", kFilter);
   rule("oifname {} accept", tun_);
   to(scope_.overlay, "oif != lo oifname != \"ginnel*\" jump to_overlay");
-  if (scope_.subnets.empty() && !scope_.uses_exit) return;
+  if (scope_.subnets.empty() && scope_.accepted.empty() && !scope_.uses_exit) return;
   accept_bridged();
   if (table == Table::kKillSwitch && scope_.uses_exit) {
     // reply_marks() also marks a routed guest's replies, which must pass stop_earlier_flows().
@@ -279,12 +284,10 @@ void TableWriter::egress(Table table) {
       rule("{} jump recovery_queries", query_for(name));
   }
   if (scope_.uses_exit) {
-    // While the daemon is stopped, nothing adds a new uplink to the table.
-    rule("{} {} {{ 53, 853 }} {}",
-         host_.internal.empty() ? "" : "oifname != " + names_of(host_.internal), kToPort,
-         drop("dns_leak"));
+    rule("{} {} {{ 53, 853 }} {}", outside_interfaces(), kToPort, drop("dns_leak"));
   }
   match_overlay_lans("oifname", "daddr", "accept");
+  only_while_connected();
   to(host_.subnet_exceptions, "accept");
   to(scope_.subnets, drop("subnet_leak"));
   if (table == Table::kKillSwitch && firewall_.recovery.needs_time) {
@@ -292,6 +295,27 @@ void TableWriter::egress(Table table) {
       rule("{} {} {} accept", request, kSystemUser, counter(kTimeCounter));
   }
   if (scope_.uses_exit) egress_with_exit(table);
+}
+
+// A LAN overrides an accepted subnet, but the host can leave that LAN while no daemon updates the
+// rules. The next hop then is another LAN's gateway, or the link is a modem's.
+void TableWriter::only_while_connected() {
+  for (const Prefix& lan : host_.assigned_subnets) {
+    Ranges shared;
+    for (const Prefix& range : scope_.accepted) {
+      if (intersects(range, lan)) shared.insert(covers(range, lan) ? lan : range);
+    }
+    std::erase_if(shared,
+                  [&](const Prefix& range) { return is_covered(range, scope_.advertised); });
+    const auto link = std::ranges::find(host_.names, host_.local.at(lan),
+                                        &decltype(host_.names)::value_type::second);
+    if (shared.empty() || link == host_.names.end()) continue;
+    for (const std::string& interface :
+         {"oifname " + name_of(link->first), std::string("meta oiftype ether")})
+      to(shared,
+         fmt::format("{} rt {} nexthop {} accept", interface, ip_keyword(lan.address), lan.text()));
+    to(shared, outside_interfaces() + " " + drop("subnet_leak"));
+  }
 }
 
 // Any user may ask a private resolver, as NetworkManager's dnsmasq does. A query to any server
@@ -587,16 +611,16 @@ void TableWriter::split_dns(const std::vector<Address>& resolvers) {
   // Leaves everything but standard queries with the RD bit (RFC 1035 section 4.1.1).
   rule("udp dport 53 @th,80,8 & 0xf9 != 1 accept");
   for (const std::string& name : firewall_.recovery.names) rule("{} accept", query_for(name));
-  // A socket that is bound to an interface cannot be redirected. Those of queries to link-local
-  // servers are, so the C library is made to try its next server.
-  rule("{} 53 ip6 daddr fe80::/10 {}", kToPort, resolvers.empty() ? "accept" : "drop");
-  // So may be those of a resolver on this host, whose clients are therefore redirected instead.
+  // A socket that is bound to an interface cannot be redirected. Those of a resolver on this host
+  // may be, so its clients are redirected instead.
   if (std::ranges::any_of(resolvers, &Address::is_loopback)) {
     Ranges servers;
     for (const Address& resolver : resolvers) servers.insert(Prefix::host(resolver));
     to(servers, "goto redirect_query");
   } else {
     rule("oif lo accept");
+    // Those for a link-local server are bound too, so the C library is made to try its next one.
+    rule("{} 53 ip6 daddr fe80::/10 {}", kToPort, resolvers.empty() ? "accept" : "drop");
     for (const Ranges& tunneled : {scope_.overlay, scope_.subnets})
       match("oifname " + tun_, "daddr", tunneled, "accept");
     rule("goto redirect_query");
@@ -711,7 +735,7 @@ std::string Firewall::dns_table(const std::vector<Address>& resolvers) const {
 
 std::string Firewall::bridge_table() const {
   TableWriter table(*this);
-  if (scope.uses_exit || !scope.subnets.empty()) table.mark_bridged();
+  if (scope.uses_exit || !scope.subnets.empty() || !scope.accepted.empty()) table.mark_bridged();
   return table.finish();
 }
 

@@ -63,7 +63,7 @@ HostConfigurator::Outcome HostConfigurator::apply(Firewall& firewall,
   // packet then bypasses the tunnel. Only the firewall would stop it.
   if (out.firewall && !options.has_addresses) return out;
   if (const auto done = routes_.apply(); !done) out.routes = done.error();
-  if (!options.has_addresses) routes_.remove_others(firewall.scope.device);
+  if (!std::exchange(has_applied_, true)) routes_.remove_others(firewall.scope.device);
   if (!routes_.drift().empty()) out.drift = routes_.drift();
   return out;
 }

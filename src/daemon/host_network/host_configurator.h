@@ -37,6 +37,7 @@ class HostConfigurator {
   NftTable main_, forwarding_, bridge_;
   std::vector<NftTable> leftovers_;  // the device's other tables, which the first load deletes
   std::optional<std::set<std::uint16_t>> tcp_servers_;  // set while an exit node is accepted
+  bool has_applied_ = false;
   std::set<std::string> loosened_;
 };
 

@@ -61,6 +61,8 @@ class LayoutBuilder {
       if (is_trusted(link) || link.tunnel || link.loopback) out_.internal.insert(link.index);
     }
     for (const auto uplink : out_.uplinks) out_.internal.erase(uplink);
+    for (const Address& resolver : scope.resolvers)
+      add_resolver(Prefix::host(resolver), network.routes);
     const auto is_local = [&](const auto& entry) {
       return is_covered(entry.first, scope.local) || is_covered(entry.first, scope.advertised);
     };
@@ -163,6 +165,24 @@ class LayoutBuilder {
       if (!covers(overlay, Prefix::host(own.address))) continue;
       out_.overlay_lans.emplace(covers(overlay, subnet) ? subnet : overlay, own);
       out_.contests_overlay = true;
+    }
+  }
+
+  // A carrier that takes its leases from the overlay's range often has its DNS servers there too.
+  void add_resolver(const Prefix& resolver, std::span<const io::Route> routes) {
+    const auto has_resolver = [&](const auto& lan) { return covers(lan.first, resolver); };
+    if (!is_covered(resolver, scope_.overlay) ||
+        std::ranges::any_of(out_.overlay_lans, has_resolver))
+      return;
+    for (const io::Route& route : routes) {
+      if (route.table != io::kMainTable || route.target != kAllIpv4 || !resolver.address.is_v4())
+        continue;
+      for (const auto& [lan, own] : out_.overlay_lans) {
+        if (own.index != route.index) continue;
+        out_.overlay_gateways.emplace(resolver, route.gateway);
+        out_.overlay_lans.emplace(resolver, own);
+        return;
+      }
     }
   }
 

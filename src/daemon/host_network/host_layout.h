@@ -34,11 +34,13 @@ struct TunnelScope {
   bool uses_exit = false;
   bool native_ipv6 = false;   // public IPv6 addresses bypass the exit node, except for DNS
   Ranges advertised{};        // subnets behind this node, which stay outside
+  Ranges accepted{};          // also those that a local range keeps out of `subnets`
   Ranges pinned{};            // accepted ranges that no subnet from DHCP or SLAAC may override
   bool pins_overlay = false;  // nor may it override the unused part of the overlay
   Ranges members{};  // stay in the tunnel despite HostLayout::overlay_lans; includes this node
   Ranges local{};    // routes.local
   std::vector<std::string> trusted_interfaces{};  // tun.trusted_interfaces
+  std::vector<Address> resolvers{};               // the host's DNS servers
 };
 
 struct HostLayout {
@@ -50,8 +52,10 @@ struct HostLayout {
   Ranges public_lans;        // on-link ranges with public addresses
   Ranges uplink_subnets;
   Ranges assigned_subnets;  // the part of `local` that the LAN may have assigned
-  // The parts of the IPv4 overlay that are also on a link, with the host's address there.
+  // The parts of the IPv4 overlay that are also on a link, with the host's address there. They
+  // include that link's DNS servers, which may be behind a gateway.
   std::map<Prefix, io::InterfaceAddress> overlay_lans;
+  std::map<Prefix, Address> overlay_gateways;
   // What the host reached on the named interface before the tunnel took precedence: the pinned
   // parts of its subnets, and other subnets and routes that the LAN supplied.
   std::map<Prefix, std::string> pinned_lans, overridden;

@@ -52,7 +52,9 @@ void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options 
   for (const auto& [range, own] : host.overlay_lans) {
     if (is_covered(range, scope.members)) continue;
     routes_.erase({table_, range, io::RouteType::kUnicast});
-    routes_.insert({table_, range, io::RouteType::kUnicast, own.index, own.address});
+    const Address gateway =
+        host.overlay_gateways.contains(range) ? host.overlay_gateways.at(range) : Address();
+    routes_.insert({table_, range, io::RouteType::kUnicast, own.index, own.address, gateway});
   }
   add(table_, scope.members, io::RouteType::kUnicast);
   add(table_, scope.subnets, io::RouteType::kUnicast);
@@ -114,6 +116,7 @@ io::Route HostRoutes::to_route(const Entry& entry) const {
   return {
       .target = entry.target,
       .index = entry.source.is_unspecified() ? device_ : entry.lan,
+      .gateway = entry.gateway,
       .source = entry.source,
       .metric = entry.type == io::RouteType::kUnreachable ? kKillSwitchMetric : 0,
       .table = entry.table,
@@ -173,7 +176,7 @@ Result<std::vector<io::Route>, Error> HostRoutes::apply_routes(io::Netlink& netl
   for (const io::Route& route : *all) {
     if (!owns(route.table)) continue;
     const auto lan = route.source.is_unspecified() ? io::InterfaceIndex() : route.index;
-    const Entry entry{route.table, route.target, route.type, lan, route.source};
+    const Entry entry{route.table, route.target, route.type, lan, route.source, route.gateway};
     installed.insert(entry);
     if (routes_.contains(entry)) continue;
     if (route.type == io::RouteType::kUnreachable) {

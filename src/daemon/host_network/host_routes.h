@@ -55,7 +55,7 @@ class HostRoutes {
     Prefix target;
     io::RouteType type;
     io::InterfaceIndex lan{};  // set, with `source`, if a unicast route bypasses the TUN device
-    Address source{};
+    Address source{}, gateway{};
     friend auto operator<=>(const Entry&, const Entry&) = default;
   };
 

@@ -356,12 +356,10 @@ std::optional<Error> OverlayDns::resolver_error() const {
                            node.wg_clients().find_by_address(server);
     return !is_member && routes_ && routes_->egress_interface(server) == routes_->device();
   };
-  for (const char* file : {"/etc/resolv.conf", kUplinkResolvConf}) {
-    for (const auto& [server, port] : read_resolv_conf(file)) {
-      if (!is_hidden(server)) continue;
-      return Error{Errc::kAddressInUse, "the overlay hides this host's DNS server " + server.text(),
-                   "use another DNS server, or create the network with a different --cidr"};
-    }
+  for (const Address& server : host_resolver_addresses()) {
+    if (!is_hidden(server)) continue;
+    return Error{Errc::kAddressInUse, "the overlay hides this host's DNS server " + server.text(),
+                 "use another DNS server, or create the network with a different --cidr"};
   }
   return std::nullopt;
 }

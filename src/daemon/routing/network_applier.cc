@@ -86,6 +86,13 @@ HostConfigurator::Outcome NetworkApplier::configure(Desired& desired) {
 
 Result<void, Error> NetworkApplier::redirect_dns(const Desired& desired) {
   if (!desired.redirects_dns || desired.firewall.dns_addresses.empty()) return dns_table_.load("");
+  // Only the first table that matches a query can redirect it.
+  const std::string own = dns_table_of(tun_.device().name()).name();
+  for (const std::string& table : nft_table_names()) {
+    if (!table.starts_with("ginnel") || !table.ends_with("_dns") || table >= own) continue;
+    (void)dns_table_.load("");
+    return Fail(Error{Errc::kConflict, "another node on this host redirects them already", ""});
+  }
   std::vector<Address> resolvers;
   for (const Endpoint& server : read_resolv_conf("/etc/resolv.conf"))
     resolvers.push_back(server.address);

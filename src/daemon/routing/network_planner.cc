@@ -5,6 +5,7 @@
 #include "base/host_port.h"
 #include "base/internet.h"
 #include "base/problems.h"
+#include "daemon/dns/dns_server.h"
 #include "daemon/routing/recovery_traffic.h"
 #include "io/clock.h"
 #include "local_api/doc/status.h"
@@ -344,6 +345,8 @@ TunnelScope NetworkPlanner::tunnel_scope() const {
   TunnelScope out = configured_scope(engine_.config(), tun_.options().setup_for(scope_.addresses));
   out.device = tun_.device().index();
   out.uses_exit = scope_.uses_exit;
+  out.accepted = scope_.subnets;
+  if (shares_overlay()) out.resolvers = host_resolver_addresses();
   if (engine_.config().routes.kill_switch) out.pinned = scope_.subnets;
   for (const Prefix& range : scope_.subnets) {
     if (reported_routers_.contains(range) || !engine_.node().routes().find_conflict(range))

@@ -121,7 +121,9 @@ void add_unadvertised_ranges(const runtime::Engine& engine, const std::vector<Ac
 
 void add_withdrawn_subnets(const runtime::Engine& engine, const SavedScope& scope, Outages& out) {
   std::vector<AcceptRule> rules;
-  for (const auto& [range, via] : scope.offered) rules.push_back({range, via});
+  for (const auto& [range, via] : scope.offered) {
+    if (!engine.node().routes().ranges().contains(range)) rules.push_back({range, via});
+  }
   for (const Prefix& range : unadvertised_ranges(engine, rules)) {
     if (out.subjects.contains(range)) continue;
     out.add(

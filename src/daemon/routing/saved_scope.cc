@@ -33,6 +33,7 @@ void parse_scope_line(const std::string& key, const std::string& value, SavedSco
   if (key == "overlay") out.overlay_v4 = *range;
   if (key == "client") out.client_routes.push_back(*range);
   if (key == "subnet" && !is_exit(*range)) out.subnets.insert(*range);
+  if (key == "local") out.local.insert(*range);
   if (key == "lan") out.shared_lans.insert(*range);
   if (key == "member") out.members.insert(*range);
 }
@@ -68,6 +69,7 @@ std::string SavedScope::text() const {
   add("address", addresses);
   add("client", client_routes);
   add("subnet", subnets);
+  add("local", local);
   add("assigned", assigned);
   for (const auto& [range, via] : offered) add("offered", std::array{AcceptRule{range, via}});
   add("lan", shared_lans);
@@ -85,6 +87,9 @@ void SavedScope::update_routes(const runtime::Engine& engine) {
   if (node.access().network().is_known()) assigned = node.access().network().assigned_routes();
   const std::vector<AcceptRule> rules = accept_rules(engine.config().routes, assigned);
   subnets = named_subnets(rules);
+  TunnelScope configured = configured_scope(engine.config(), {});
+  local = std::move(configured.local);
+  local.merge(configured.advertised);
   std::erase_if(offered, [&](const auto& entry) {
     return std::ranges::none_of(rules, [&](const AcceptRule& rule) {
       return rule.via == entry.second && rule.applies_to(entry.first);
@@ -94,14 +99,14 @@ void SavedScope::update_routes(const runtime::Engine& engine) {
   for (const node::RouteEntry& entry : node.routes().entries()) {
     if (!entry.is_accepted || is_exit(entry.range)) continue;
     subnets.insert(entry.range);
-    if (offered.size() >= kOfferedMax || offered.contains(entry.range) ||
-        is_covered(entry.range, named))
-      continue;
+    if (offered.contains(entry.range) || is_covered(entry.range, named)) continue;
     const auto rule = std::ranges::find_if(rules, [&](const AcceptRule& candidate) {
       return candidate.applies_to(entry.range) && node.routes().selects(candidate, entry.router);
     });
     if (rule != rules.end()) offered[entry.range] = rule->via;
   }
+  if (offered.size() > kOfferedMax)
+    std::erase_if(offered, [&](const auto& entry) { return !subnets.contains(entry.first); });
   for (const auto& [range, via] : offered) subnets.insert(range);
   subnets.merge(node.routes().pending_subnets());
 }

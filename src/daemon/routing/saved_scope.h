@@ -12,7 +12,7 @@
 namespace ginnel::daemon {
 
 struct SavedScope {
-  // A router can cycle through any number of subnets.
+  // A router can cycle through any number of subnets. At this limit, withdrawn ones are forgotten.
   static constexpr std::size_t kOfferedMax = 1024;
 
   std::string device;  // empty unless it is persistent
@@ -21,6 +21,7 @@ struct SavedScope {
   std::vector<Prefix> client_routes;  // TunLinkOptions::routes
   bool uses_exit = false;
   Ranges subnets;  // all that are accepted, with or without a router, and also if they are local
+  Ranges local;    // routes.local and the advertised subnets
   std::vector<AcceptRule> assigned;  // by the latest policy that was known
   // The subnets that no rule names, by the selector of the rule that has accepted them.
   std::map<Prefix, std::string> offered;
@@ -35,7 +36,7 @@ struct SavedScope {
   // Errors: kFile, kPermission.
   Result<void, Error> write(const std::filesystem::path& state_directory) const;
 
-  // Brings `uses_exit`, `subnets`, `assigned` and `offered` up to date.
+  // Brings `uses_exit`, `subnets`, `local`, `assigned` and `offered` up to date.
   void update_routes(const runtime::Engine& engine);
 
   friend bool operator==(const SavedScope&, const SavedScope&) = default;

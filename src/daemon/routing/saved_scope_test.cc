@@ -15,6 +15,7 @@ SavedScope example_scope() {
           .client_routes = {range("10.99.0.7/32")},
           .uses_exit = true,
           .subnets = {range("10.1.0.0/24"), range("fd01::/64")},
+          .local = {range("10.1.0.53/32")},
           .assigned = {{range("10.1.0.0/24"), "role=router"}, {kAllIpv4, "hub"}},
           .offered = {{range("fd01::/64"), "gw"}},
           .shared_lans = {range("10.66.0.0/24")},

@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "config/values.h"
+#include "daemon/dns/dns_server.h"
 #include "daemon/dns/hosts_file.h"
 #include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/host_configurator.h"
@@ -71,6 +72,7 @@ class Protection {
         (config_.routes.kill_switch && uses_exit) || (!is_valid_ && kill_switch_.was_configured());
     if (const auto saved = SavedScope::read(paths.state)) {
       scope_ = *saved;
+      if (!is_valid_) config_.routes.local.append_range(saved->local);
       scope_.subnets.merge(named_subnets(accept_rules(config_.routes, scope_.assigned)));
       scope_.uses_exit = uses_exit || (!is_valid_ && saved->uses_exit);
     }
@@ -105,7 +107,8 @@ class Protection {
     if (!lock && lock.error().code == Errc::kAlreadyRunning) return false;
     // A lock file that cannot be opened must not leave the host unprotected during boot.
     if (!lock && !is_wanted) return Fail(lock.error());
-    if (!scope_.device.empty() && apply_with_device()) return result(true);
+    if (const auto done = scope_.device.empty() ? std::nullopt : apply_with_device())
+      return *done ? result(true) : Fail(done->error());
     if (auto done = is_wanted ? apply_without_device() : kill_switch_.lift(); !done)
       return Fail(done.error());
     (void)remove_tunnel(paths_.state);  // its rules would block enrollment
@@ -129,26 +132,37 @@ class Protection {
     return out;
   }
 
-  bool apply_with_device() {
+  // Returns nullopt if there is no device that could protect the host.
+  std::optional<Result<void, Error>> apply_with_device() {
     TunLinkOptions options = link_options(config_, scope_);
     options.persistence.emplace(paths_.state, scope_.device);
     std::unique_ptr<TunLink> link;
     if (const auto earlier = options.persistence->find(); !earlier || !earlier->lower_up) {
       if (auto opened = TunLink::open(options)) link = *std::move(opened);
     }
-    const auto device =
-        PersistentDevice(paths_.state, link ? link->device().name() : scope_.device).find();
-    if (!device) return false;
-    auto firewall = firewall_for(device);
     const auto network = runtime::read_host_network();
-    if (!firewall || !network) return false;
+    auto device = options.persistence->find();
+    if (link && network && link->is_persistent()) {
+      for (const io::Interface& each : network->interfaces) {
+        if (each.index == link->device().index()) device = each;
+      }
+    }
+    if (!device || !network) return std::nullopt;
+    auto firewall = firewall_for(device);
+    if (!firewall) return std::nullopt;
+    // Linux accepts packets for an address on any interface, so a new one needs the firewall.
+    const bool can_route =
+        !config_.tun.require_firewall ||
+        std::ranges::contains(network->addresses, device->index, &io::InterfaceAddress::index);
     const auto outcome = HostConfigurator(paths_.state, device->name)
                              .apply(*firewall, network->interfaces,
                                     {.has_ipv6 = io::has_ipv6(device->name),
                                      .kill_switch = has_kill_switch_,
-                                     .has_addresses = false});
-    if (outcome.firewall || outcome.routes || (link && !link->activate())) return false;
-    return (has_kill_switch_ ? kill_switch_.load(*firewall) : kill_switch_.unload()).has_value();
+                                     .has_addresses = can_route});
+    if ((outcome.firewall && !can_route) || (link && !link->activate())) return std::nullopt;
+    if (outcome.routes) return Fail(*outcome.routes);
+    if (outcome.firewall && config_.tun.require_firewall) return Fail(*outcome.firewall);
+    return has_kill_switch_ ? kill_switch_.load(*firewall) : kill_switch_.unload();
   }
 
   Result<void, Error> apply_without_device() {
@@ -186,6 +200,7 @@ Result<Firewall, Error> stopped_firewall(const config::Config& config,
   scope.uses_exit = saved.uses_exit;
   // If the accepted subnets are unknown, one with public IPv6 addresses would leak.
   if (saved.addresses.empty()) scope.native_ipv6 = false;
+  scope.accepted = saved.subnets;
   if (config.routes.kill_switch) scope.pinned = saved.subnets;
   Ranges local = scope.overlay;
   local.insert_range(scope.advertised);
@@ -195,6 +210,7 @@ Result<Firewall, Error> stopped_firewall(const config::Config& config,
   }
   scope.subnets.insert_range(out.recovery.stranded);
   scope.members = saved.members;
+  scope.resolvers = host_resolver_addresses();
   out.host = HostLayout::analyze(view, scope);
   // Only the daemon could tell which addresses of another LAN are members'.
   std::erase_if(out.host.overlay_lans,
@@ -269,7 +285,16 @@ Result<void, Error> clean_up_host(const std::filesystem::path& state_directory) 
 }
 
 void remove_dns_redirection(const std::filesystem::path& state_directory) {
-  if (const auto device = find_device(state_directory)) (void)dns_table_of(device->name).load("");
+  const auto own = find_device(state_directory);
+  for (const io::Interface& link :
+       runtime::read_host_network().value_or(runtime::HostNetwork()).interfaces) {
+    if (link.kind == "tun" && (!link.lower_up || (own && own->index == link.index)))
+      (void)dns_table_of(link.name).load("");
+  }
+}
+
+bool is_host_protected(const std::filesystem::path& state_directory) {
+  return find_device(state_directory) || KillSwitch(state_directory).is_active();
 }
 
 std::string unblock_command(const std::filesystem::path& state_directory) {

@@ -17,8 +17,8 @@ struct JoinProgress {
 };
 
 // Keeps what belongs in the tunnel off the other interfaces, as the host's network is now. Returns
-// false if there is nothing to protect, or the daemon runs. With an invalid configuration, the last
-// valid one applies. Errors: as KillSwitch.
+// false if there is nothing to protect, or the daemon runs. With an invalid configuration, the
+// saved scope applies as it is. Errors: as KillSwitch.
 Result<bool, Error> protect_host(const store::StatePaths& paths,
                                  const config::GetEnvironment& get_environment,
                                  const JoinProgress& join = {});
@@ -42,6 +42,8 @@ Result<void, Error> clean_up_host(const std::filesystem::path& state_directory);
 // Removes the redirection of DNS queries, in case it has outlived a killed daemon.
 void remove_dns_redirection(const std::filesystem::path& state_directory);
 
+// Asks the kernel whether the node has a device or a kill switch.
+bool is_host_protected(const std::filesystem::path& state_directory);
 // Asks the kernel whether the node keeps internet traffic off the uplinks. If so, returns the
 // command that ends this. Otherwise, the result is empty.
 std::string unblock_command(const std::filesystem::path& state_directory);

@@ -1,6 +1,7 @@
 #include "daemon/tun/persistent_device.h"
 
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
 #include "daemon/host_network/device_tables.h"
 #include "daemon/host_network/host_journal.h"
@@ -44,12 +45,14 @@ bool PersistentDevice::is_detached(const io::Interface& link) {
 // A container with the same path may be using a device with this alias. The node's own has a
 // carrier only while systemd keeps its descriptor.
 std::optional<io::Interface> PersistentDevice::find() const {
+  const bool may_be_stored = ::access("/run/systemd/system", F_OK) == 0;  // see sd_booted(3)
   const auto netlink = io::Netlink::open();
   if (!netlink) return std::nullopt;
   const auto interfaces = (*netlink)->interfaces();
   if (!interfaces) return std::nullopt;
   for (const io::Interface& link : *interfaces) {
-    if (link.alias == alias_ && (is_detached(link) || link.name == name_)) return link;
+    if (link.alias == alias_ && (is_detached(link) || (may_be_stored && link.name == name_)))
+      return link;
   }
   return std::nullopt;
 }

@@ -64,7 +64,6 @@ NetlinkRequest route_request(std::uint16_t type, std::uint16_t flags, const Rout
   return request;
 }
 
-// Returns an empty span if the attribute is absent.
 Error netlink_error(int error_number, const std::string& operation) {
   Error error = system_error(error_number, Errc::kInternal, operation);
   if (error.code == Errc::kPermission) error.hint = "requires root or CAP_NET_ADMIN";
