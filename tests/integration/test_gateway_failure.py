@@ -26,7 +26,7 @@ def connect_phone(lab, *options):
     """Returns a client behind the cafe's NAT, and its DNS servers."""
     config = lab.hub.cli("wg", "export", "phone", *options)
     values = {key: value.split(", ") for key, value in re.findall(r"^(\w+) = (.*)", config, re.M)}
-    lab.laptop.stop()  # the phone takes over its namespace
+    lab.laptop.cli("leave")  # the phone takes over its namespace
     phone = lab.stack.enter_context(WireGuardGo(lab.laptop.ns, lab.dir, "phone"))
     phone.load(re.sub(r"(?m)^(Address|DNS|MTU) .*", "", config))
     phone.up(values["Address"], values["AllowedIPs"])

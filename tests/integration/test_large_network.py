@@ -168,7 +168,7 @@ def lab(ginnel):
         world = stack.enter_context(World(["open"] * 3))
         mesh = stack.enter_context(Mesh(ginnel, world))
         alice, bob, spare = mesh.peers
-        spare.stop()
+        spare.cli("leave")
         mesh.hubs[0].cli("nodes", "set", bob.name, "role=db")
         yield SimpleNamespace(mesh=mesh, hub=mesh.hubs[0], alice=alice, bob=bob, spare=spare, numbers=itertools.count())
 
@@ -179,7 +179,7 @@ def start_alice(lab):
     alice = lab.alice
 
     def start(*options):
-        alice.stop()
+        alice.cli("leave")
         alice.name = f"alice{next(lab.numbers)}"
         alice.dir = os.path.join(lab.mesh.workdir, alice.name)
         alice.cli("join", "--token-file", lab.mesh.token_file(alice.name), "--name", alice.name, *options)

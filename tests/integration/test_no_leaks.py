@@ -402,3 +402,14 @@ def test_up_replaces_a_daemon_that_is_stopping(lab):
     laptop.cli("up")
     assert laptop.process.wait(TIMEOUT) == 0
     assert laptop.status()
+
+
+def test_stopped_nodes_do_not_take_the_overlay_from_a_running_one(lab):
+    laptop = lab.laptop
+    for name in ("second", "third"):
+        laptop.stop()
+        laptop.dir = str(lab.dir / name)
+        laptop.cli("join", "--name", name, "--token-file", "-", text=lab.hub.cli("invite"))
+        laptop.up()
+        assert_reaches(laptop.ns, *lab.hub.addresses)
+        assert "is the device of a stopped ginnel node in" in laptop.cli("status")

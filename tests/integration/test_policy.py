@@ -134,7 +134,7 @@ def test_assigned_routes(ginnel, exit_stack):
     hub.cli("policy", "apply", "-", "--confirm", text=assigning(EVERYTHING))
     lab.wait_for_state(EVERYTHING[0], "active")
     assert_reaches(laptop.ns, *WEB)
-    laptop.stop()
+    laptop.cli("down")
     wait_for("direct access returns", lambda: lab.leaks(*WEB) == WEB)
     laptop.cli("config", "set", "routes.kill_switch", "true")
     Path(laptop.dir, "state/identity.key").write_text("corrupt", encoding="ascii")

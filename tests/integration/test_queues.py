@@ -94,7 +94,7 @@ def test_persistent_device_is_used_with_one_queue(ginnel):
         hub, peer = mesh.hubs[0], mesh.peers[0]
         peer.stop()
         peer.cli("config", "set", "tun.queues", str(QUEUES))
-        peer.cli("down")
+        peer.cli("leave")
         peer.ns.ip(["tuntap add ginnel0 mode tun"])
         peer.up()
         peer.cli("wait", "--peer", hub.name)

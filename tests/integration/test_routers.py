@@ -159,7 +159,7 @@ def test_ipv6_router_accepts_advertisements_on_later_interfaces(lab):
     lab.route(OFFICE[1])
     lab.attach(lab.hub, 7)
     wait_for("the setting is changed", lambda: accept_ra() == "2")
-    lab.hub.stop()
+    lab.hub.cli("leave")
     assert accept_ra() == "1"
 
 

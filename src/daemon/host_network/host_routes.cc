@@ -33,6 +33,21 @@ std::vector<io::Route> routes_of_all_nodes() {
   return out;
 }
 
+// The first tables of the other nodes whose devices have no carrier.
+std::set<std::uint32_t> stopped_nodes(io::Netlink& netlink, std::span<const io::RoutingRule> rules,
+                                      std::uint32_t own) {
+  std::set<std::uint32_t> out;
+  const auto is_other = [&](const auto& rule) { return rule.owner != 0 && rule.owner != own; };
+  if (std::ranges::none_of(rules, is_other)) return out;
+  const auto links = netlink.interfaces().value_or(std::vector<io::Interface>());
+  for (const io::Route& route : routes_of_all_nodes()) {
+    const auto link = std::ranges::find(links, route.index, &io::Interface::index);
+    if (route.table != own && link != links.end() && link->kind == "tun" && !link->lower_up)
+      out.insert(route.table);
+  }
+  return out;
+}
+
 }  // namespace
 
 void HostRoutes::plan(const TunnelScope& scope, const HostLayout& host, Options options) {
@@ -199,9 +214,12 @@ Result<void, Error> HostRoutes::apply_rules(io::Netlink& netlink) {
   if (!all) return Fail(all.error());
   std::set<io::RoutingRule> installed;
   std::uint32_t first_priority = kEarlyPriority;
+  // A stopped node of the same network must not take the overlay from this one.
+  const std::set<std::uint32_t> stopped = stopped_nodes(netlink, *all, table_);
   for (const io::RoutingRule& rule : *all) {
     if (rule.owner == table_) installed.insert(rule);
-    if (rule.owner == 0 && rule.priority >= kEarlyPriorityMin)
+    const bool must_precede = rule.owner == 0 || stopped.contains(rule.owner);
+    if (must_precede && rule.priority >= kEarlyPriorityMin)
       first_priority = std::min(first_priority, rule.priority - kSteps);
   }
   const auto desired = desired_rules(first_priority);

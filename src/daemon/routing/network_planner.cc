@@ -564,9 +564,19 @@ std::vector<Error> NetworkPlanner::forwarding_problems() const {
 std::vector<Error> NetworkPlanner::problems() const {
   std::vector<Error> out = diverted_routes(engine_.node(), firewall_);
   std::ranges::move(protection_problems(firewall_), std::back_inserter(out));
-  for (const Address& address : firewall_.host.addresses) {
-    if (!is_covered(Prefix::host(address), firewall_.scope.overlay)) continue;
-    out.push_back(overlay_overlap_error(address, firewall_.host));
+  for (const io::InterfaceAddress& own : network_.addresses) {
+    if (!firewall_.host.addresses.contains(own.address) ||
+        !is_covered(Prefix::host(own.address), firewall_.scope.overlay))
+      continue;
+    const auto link = std::ranges::find(network_.interfaces, own.index, &io::Interface::index);
+    if (link == network_.interfaces.end() || !PersistentDevice::is_detached(*link)) {
+      out.push_back(overlay_overlap_error(own.address, firewall_.host));
+    } else if (own.address.is_v4()) {
+      out.emplace_back(Errc::kAddressInUse,
+                       link->name + " is the device of a stopped " + link->alias +
+                           ", whose routes and names remain",
+                       "unless that node will start again, run `ginnel leave` with its --dir");
+    }
   }
   const node::Node& node = engine_.node();
   for (const auto& [name, client] : node.clients().all()) {
