@@ -234,5 +234,4 @@ def test_nothing_leaks_under_systemd(workdir, exit_stack, monkeypatch):
     monkeypatch.setattr(guides, "SECONDS", 120)
     runner = start_lab(workdir, exit_stack, "polkitd", "systemd-resolved")
     sh(f"cp {PACKAGES}/ginnel_*.deb {runner.workdir}")
-    for steps in (RESOLVED_LAB, RESTARTS, BOOT_UNIT):
-        runner.follow(parse_steps(steps.strip()))
+    runner.follow(parse_steps("\n".join(steps.strip() for steps in (RESOLVED_LAB, RESTARTS, BOOT_UNIT))))

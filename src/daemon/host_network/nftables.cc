@@ -197,12 +197,13 @@ Result<void, Error> TransientNftTable::load(const std::string& body) {
 // nft runs a script only once its input has ended, and the kernel ends it when this process dies.
 Result<void, Error> TransientNftTable::start_remover() {
   const std::string script = table_.script("");
-  int ends[2] = {-1, -1};
-  (void)::pipe2(ends, O_CLOEXEC);
+  int ends[2];
+  if (::pipe2(ends, O_CLOEXEC) != 0)
+    return Fail(io::system_error(errno, Errc::kInternal, "open a pipe to nft"));
   const io::Fd reader(ends[0]);
   io::Fd writer(ends[1]);
-  if (!writer || ::write(writer.get(), script.data(), script.size()) < 0)
-    return Fail(io::system_error(errno, Errc::kInternal, "open a pipe to nft"));
+  if (::write(writer.get(), script.data(), script.size()) < 0)
+    return Fail(io::system_error(errno, Errc::kInternal, "write to nft"));
   const io::AsInvoker invoker;
   auto child = spawn_netfilter_program(
       "nft", {"--file=-"}, {.environment = {}, .input = &reader, .outlives_parent = true});
