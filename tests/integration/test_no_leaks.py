@@ -396,7 +396,7 @@ def test_carrier_has_its_lease_and_dns_server_in_the_overlay(lab):
 
 def test_up_replaces_a_daemon_that_is_stopping(lab):
     laptop = lab.laptop
-    lab.hub.kill()  # the laptop waits in vain for its farewell to be acknowledged
+    lab.hub.kill()  # the laptop's stop then waits for a timeout
     laptop.process.terminate()
     lab.stack.callback(laptop.cli, "down")
     laptop.cli("up")
