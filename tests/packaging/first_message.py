@@ -56,7 +56,7 @@ def main():
     assert shutil.which("ginnel") == f"{home}/ginnel-trial/bin/ginnel"
     shell("ginnel msg carol 'hello carol' --channel chat --ack")
     expect("hello carol")
-    print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel down"))
+    print(shell(f"ginnel status; GINNEL_TOKEN=$(ginnel invite --uses 2) python3 -I {HERE}/consumer/main.py; ginnel leave"))
 
     if is_wheel:  # a build from source uses the host's libraries
         licenses, = Path("ginnel-trial").glob("lib/*/site-packages/ginnel-*.dist-info/licenses/third-party")

@@ -172,7 +172,7 @@ TEST(Resolved, DetectsRestartAndReapplies) {
     ASSERT_TRUE(resolved.set_link(kNames));
     EXPECT_EQ(resolved.is_set(), true);
   }
-  EXPECT_EQ(fake.calls().size(), 16u);
+  EXPECT_EQ(fake.calls().size(), 15u);  // the settings outlive the object
 }
 
 TEST(Resolved, AccessDeniedRevertsLink) {

@@ -11,7 +11,7 @@ namespace {
 
 const Prefix kOverlay = *Prefix::parse("10.66.0.0/16");
 const Prefix kOffice = *Prefix::parse("10.66.7.0/24");
-const Prefix kWgClient = *Prefix::parse("10.77.0.9/32");
+const Prefix kWgClient = *Prefix::parse("10.77.0.0/24");
 const Address kV6 = *Address::parse("fd66::2");
 
 // The reconciler restores whatever setup() returns, so it must never include a conflicting range.
