@@ -213,7 +213,7 @@ void Receiver::handle_ip(const RxContext& rx, const Origin& origin, Bytes plaint
   if (rx.table.gate() && !passes_acl(rx, origin, plaintext.first(ip->size), *ip, out)) {
     return drops_.count(Drop::kAclDenied);
   }
-  if (!(ip->is_v4 ? families_.v4 : families_.v6)) {
+  if (!ip->is_v4 && !families_.v6) {
     if (!out.icmp_error.empty()) return;
     const ConstBytes error = icmp_.unreachable(rx.now, plaintext, *ip);
     if (!error.empty()) out.icmp_error = error.subspan(kVnetHeaderBytes);

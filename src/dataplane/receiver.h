@@ -82,9 +82,8 @@ class ReceiveOutput {
   ConstBytes icmp_error;  // to send back through the tunnel; at most one per batch
 };
 
-// The overlay address families configured on the TUN device.
+// The overlay address families that the TUN device can lack.
 struct Families {
-  bool v4 = true;  // false if the range conflicts on this host
   bool v6 = true;  // false if the host has no IPv6
 };
 

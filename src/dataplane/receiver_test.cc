@@ -116,19 +116,7 @@ TEST(Receiver, DropsSpoofedSourceAddress) {
   EXPECT_FALSE(rx.out.tun.empty());
 }
 
-// Without the error, the remote application would wait two minutes before trying IPv6.
-TEST(Receiver, SendsIcmpErrorIfIpv4Disabled) {
-  ReceiverHarness rx({}, 0, {.v4 = false});
-  rx.receive(rx.sealed(make_packet(rx.link.packet_spec(true, true, 10))));
-  EXPECT_TRUE(rx.out.tun.empty());
-  const auto error = IpPacket::parse(rx.out.icmp_error);
-  ASSERT_TRUE(error);
-  EXPECT_EQ(error->destination, testing::v4_of(0));
-  EXPECT_EQ(to_hex(rx.out.icmp_error.subspan(error->header_bytes, 2)), "0301");  // host unreachable
-  rx.receive(rx.sealed(make_packet(rx.link.packet_spec(false, true, 10))));
-  EXPECT_FALSE(rx.out.tun.empty());
-}
-
+// Without the error, the remote application would wait two minutes before trying IPv4.
 TEST(Receiver, SendsIcmpErrorIfIpv6Disabled) {
   ReceiverHarness rx({}, 0, {.v6 = false});
   rx.receive(rx.sealed(make_packet(rx.link.packet_spec(false, true, 10))));
