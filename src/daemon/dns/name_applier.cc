@@ -41,24 +41,24 @@ NameApplier::Report NameApplier::apply(const Desired& desired) {
     return out;
   }
   if (resolved_ && !*desired.server) close_resolved();  // falls back, and tries again later
-  out.has_checked = is_check_due(desired);
-  if (out.has_checked || !resolved_) choose_backend(desired);
+  const bool checks = is_check_due(desired);
+  if (checks || !resolved_) choose_backend(desired);
   if (resolved_ && domains_ != desired.domains) {
     if (const auto done = set_link(*resolved_, desired); !done)
       out.repair = {"systemd-resolved is out of date", done.error()};
-  } else if (out.has_checked) {
+  } else if (checks) {
     out.repair = check(desired);
   }
   // Other entries may have changed, and with them the names that are available.
-  if (out.has_checked || desired.entries != entries_) write_hosts(desired);
+  if (checks || desired.entries != entries_) write_hosts(desired);
   if (write_error_ && !out.repair.failure) out.repair = {"/etc/hosts is out of date", write_error_};
-  if (out.has_checked) hosts_.request_access();
+  if (checks) hosts_.request_access();
   if (written_ && !write_error_) out.written = entries_;
   out.conflicting_names = hosts_.conflicting_names();
   if (resolved_) out.domains = domains_;
   if (!awaits_server_) out.backend = resolved_ ? Backend::kResolved : Backend::kHosts;
   out.needs_server = resolved_ || awaits_server_;
-  if (out.has_checked) next_check_ = io::now() + kCheckInterval;
+  if (checks) next_check_ = io::now() + kCheckInterval;
   if (out.repair.failure) next_check_ = {};
   return out;
 }

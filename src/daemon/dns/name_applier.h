@@ -38,7 +38,6 @@ class NameApplier {
   struct Report {
     Backend backend = Backend::kNone;
     bool needs_server = false;
-    bool has_checked = false;
     Repair repair;
     std::vector<std::string> domains;             // those that systemd-resolved has accepted
     std::shared_ptr<const HostsEntries> written;  // null if the last write failed

@@ -133,13 +133,12 @@ bool NamePublisher::prepare(const std::string& name) {
   if (!options_.look_up(table_, name)) return false;
   const auto label = table_.short_label(name);
   if (!label) return true;
-  table_.set_short_name(*label, has_short_name(*label) &&
+  table_.set_short_name(*label, has_short_name(*label, io::host_name()) &&
                                     names_in_hosts(read_system_file(kHostsPath), {*label}).empty());
   return true;
 }
 
-bool NamePublisher::has_short_name(const std::string& name) const {
-  const std::string host = io::host_name();
+bool NamePublisher::has_short_name(const std::string& name, std::string_view host) const {
   return table_.has_short_name(name) && name != host.substr(0, host.find('.'));
 }
 
@@ -147,13 +146,14 @@ bool NamePublisher::has_short_name(const std::string& name) const {
 bool NamePublisher::update_entries() {
   // Until the backend is known, the names of the previous daemon stay.
   if (report_.backend == NameApplier::Backend::kNone) return false;
+  const std::string host = io::host_name();
   HostsEntries entries;
   entries.first_name = uses_hosts_file() ? FirstName::kShort : FirstName::kFull;
   for (const auto& [name, addresses] : table_.names()) {
     if (wire::is_wildcard(name)) continue;  // the file cannot express it
     // The server can ask the hubs for a service's current members.
     if (!uses_hosts_file() && table_.is_service(name)) continue;
-    if (has_short_name(name)) entries.short_names.insert(name);
+    if (has_short_name(name, host)) entries.short_names.insert(name);
     for (const Address& address : addresses) {
       auto& lines = table_.is_primary_name(name, address) ? entries.primary : entries.others;
       lines.emplace_back(name, address.text());

@@ -62,7 +62,7 @@ class NamePublisher {
   void publish();
   void schedule_publish();
   bool prepare(const std::string& name);
-  bool has_short_name(const std::string& name) const;
+  bool has_short_name(const std::string& name, std::string_view host) const;
   void handle_failed_lookup();
 
   io::EventLoop& loop_;

@@ -48,12 +48,12 @@ TunLinkOptions link_options(const config::Config& config, const SavedScope& save
       .queues = config.tun.queues.value_or(forwarding::queues_for_cores(io::available_cores()))};
 }
 
-std::string saved_device(const std::filesystem::path& state_directory) {
-  return SavedScope::read(state_directory).value_or(SavedScope()).device;
+PersistentDevice device_of(const std::filesystem::path& state_directory) {
+  return {state_directory, SavedScope::read(state_directory).value_or(SavedScope()).device};
 }
 
 std::optional<io::Interface> find_device(const std::filesystem::path& state_directory) {
-  return PersistentDevice(state_directory, saved_device(state_directory)).find();
+  return device_of(state_directory).find();
 }
 
 // Decides what a node that is not running needs on its host, and applies that.
@@ -268,9 +268,10 @@ Result<void, Error> release_exit(const store::StatePaths& paths,
 
 // The routes go first, because only the device shows which ones are the node's.
 Result<void, Error> remove_tunnel(const std::filesystem::path& state_directory) {
-  if (const auto device = find_device(state_directory))
-    HostRoutes(routing_table_of(state_directory)).remove_others(device->index);
-  const auto removed = PersistentDevice(state_directory, saved_device(state_directory)).remove();
+  const PersistentDevice device = device_of(state_directory);
+  if (const auto link = device.find())
+    HostRoutes(routing_table_of(state_directory)).remove_others(link->index);
+  const auto removed = device.remove();
   remove_orphaned_tables();
   HostJournal(state_directory).revert();
   (void)remove_stale_names(kHostsPath);
