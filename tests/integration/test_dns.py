@@ -147,7 +147,7 @@ def start_hub(machine, *rules):
 def test_offline_members_keep_their_names_across_a_restart(machine):
     hub = start_hub(machine, '{from = ["hub-a"], to = ["role=van"], what = ["tcp/22"]}',
                     '{from = ["*"], to = ["*"], what = ["lock/x"]}')
-    members = {"van": ("--tag", "role=van"), "stranger": (), "assigned": ("--name", "assigned")}
+    members = {"van": ("--tag", "role=van"), "unrelated": (), "assigned": ("--name", "assigned")}
     addresses = {}
     for name, options in members.items():
         member = join(machine, name, *options)
@@ -159,7 +159,7 @@ def test_offline_members_keep_their_names_across_a_restart(machine):
     def check():
         for name in members:
             assert resolve(f"{name}.lab.ginnel.internal") == addresses[name]
-            assert resolve(name) == ([] if name == "stranger" else addresses[name]), "the rules decide"
+            assert resolve(name) == ([] if name == "unrelated" else addresses[name]), "the rules decide"
 
     check()
     machine.ginnel("hub", "down")

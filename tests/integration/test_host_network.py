@@ -617,14 +617,6 @@ def test_marks_affect_only_strict_reverse_path_filters(lab):
 
 
 def test_kill_switch_keeps_only_incoming_connections(lab):
-    def connect(ns, server_ns, address):
-        listener = lab.stack.enter_context(server_ns.socket(socket.AF_INET6, socket.SOCK_STREAM))
-        listener.bind(("::", 0))
-        listener.listen()
-        with ns.entered():
-            client = socket.create_connection((address, listener.getsockname()[1]), TIMEOUT)
-        return lab.stack.enter_context(client), lab.stack.enter_context(listener.accept()[0])
-
     def carries(sender, receiver, timeout=TIMEOUT):
         sender.send(b"x")
         return bool(select.select([receiver], [], [], timeout)[0])
@@ -634,13 +626,13 @@ def test_kill_switch_keeps_only_incoming_connections(lab):
     laptop.ns.sysctl(FORWARDING)
     guest = lab.attach(laptop, 17)  # routed without NAT
     lab.cafe.ip([f"route add {CONTAINER[0]} via {LAPTOP[0]}"])
-    outgoing = [connect(guest, lab.web, WEB[0]), *(connect(laptop.ns, lab.web, address) for address in 2 * WEB)]
+    outgoing = [lab.connect(guest, lab.web, WEB[0]), *(lab.connect(laptop.ns, lab.web, address) for address in 2 * WEB)]
     with laptop.ns.entered():  # a loopback listener must not exempt its port
         lab.stack.enter_context(socket.create_server(("127.0.0.1", outgoing[2][0].getsockname()[1])))
-    incoming = [connect(lab.web, laptop.ns, LAPTOP[1])]
+    incoming = [lab.connect(lab.web, laptop.ns, LAPTOP[1])]
     configure(laptop, "routes.kill_switch", "true")
     lab.route(*EVERYTHING)
-    incoming += [connect(lab.web, laptop.ns, LAPTOP[1]), connect(lab.cafe, guest, CONTAINER[0])]
+    incoming += [lab.connect(lab.web, laptop.ns, LAPTOP[1]), lab.connect(lab.cafe, guest, CONTAINER[0])]
     for client, server in outgoing[:3]:
         assert carries(server, client)  # connection tracking now takes the server for the client
     assert not any(carries(client, server, 0.1) for client, server in outgoing)

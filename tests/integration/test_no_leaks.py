@@ -264,17 +264,9 @@ def test_host_stays_reachable_on_a_new_address(lab):
 
 
 def test_earlier_connections_end_when_an_exit_node_is_accepted(lab):
-    def connect(ns, server_ns, address):
-        listener = lab.stack.enter_context(server_ns.socket(socket.AF_INET6, socket.SOCK_STREAM))
-        listener.bind(("::", 0))
-        listener.listen()
-        with ns.entered():
-            client = socket.create_connection((address, listener.getsockname()[1]), TIMEOUT)
-        return lab.stack.enter_context(client), lab.stack.enter_context(listener.accept()[0])
-
     lab.cafe.run("nft", "insert rule inet lab forward meta nfproto ipv6 accept")
-    outgoing, web_server = connect(lab.laptop.ns, lab.web, WEB[0])
-    visitor, own_server = connect(lab.web, lab.laptop.ns, LAPTOP[1])
+    outgoing, web_server = lab.connect(lab.laptop.ns, lab.web, WEB[0])
+    visitor, own_server = lab.connect(lab.web, lab.laptop.ns, LAPTOP[1])
     lab.route(*EVERYTHING)
     outgoing.send(b"secret")
     own_server.send(b"reply")

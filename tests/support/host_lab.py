@@ -15,7 +15,7 @@ from support.lab import World
 from support.mesh import Mesh
 from support.netns import Namespace, call
 from support.polling import wait_for
-from support.probes import can_ping, family_of, query_dns, route_states
+from support.probes import TIMEOUT, can_ping, family_of, query_dns, route_states
 
 # Each pair is (IPv4, IPv6).
 EVERYTHING = ("0.0.0.0/0", "::/0")
@@ -102,6 +102,15 @@ class Lab:
         assert not self.leaks(*WEB) and not self.leaks(*WEB, device="eth0")
         for address, source in zip(WEB, LAPTOP):
             assert not self.leaks(address, source=source)
+
+    def connect(self, ns, server_ns, address):
+        """Returns the client's and the server's end of a new TCP connection."""
+        listener = self.stack.enter_context(server_ns.socket(socket.AF_INET6, socket.SOCK_STREAM))
+        listener.bind(("::", 0))
+        listener.listen()
+        with ns.entered():
+            client = socket.create_connection((address, listener.getsockname()[1]), TIMEOUT)
+        return self.stack.enter_context(client), self.stack.enter_context(listener.accept()[0])
 
     def spawn(self, ns, *command):
         process = self.stack.enter_context(subprocess.Popen(ns.command(*command)))
