@@ -576,6 +576,7 @@ TEST(FullNode, UnknownDestinationReturnsIcmpError) {
   TestNetwork env;
   const MachineId alice = env.add("alice", NatKind::kFullcone);
   ASSERT_TRUE(env.converge());
+  env.world.run_for(1s);  // for the end of the hub's list
   ByteVector packet = packet_between(env, alice, alice);
   std::ranges::copy(Address::v4(10, 66, 99, 99).wire(), packet.begin() + 16);
   env.network.send_packet(alice, packet);

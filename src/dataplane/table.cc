@@ -121,7 +121,7 @@ const Destination* ForwardingTable::route(const Address& address) const {
 bool operator==(const ForwardingTable& a, const ForwardingTable& b) {
   const auto fields = [](const ForwardingTable& x) {
     return std::tie(x.routes_, x.origins_, x.sources_, x.relay_registrations_, x.gate_,
-                    x.lookup_ranges_);
+                    x.lookup_ranges_, x.is_starting_);
   };
   const auto client_scope = [](const ForwardingTable& x) {
     return x.client_scope_ ? x.client_scope_->prefixes : std::vector<Prefix>();

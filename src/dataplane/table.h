@@ -98,6 +98,9 @@ class ForwardingTable {
   void set_gate(std::shared_ptr<const AclGate> gate) { gate_ = std::move(gate); }
   // The overlay's ranges, if the table may lack some of their nodes.
   void set_lookup_ranges(std::vector<Prefix> ranges) { lookup_ranges_ = std::move(ranges); }
+  // An ICMP error ends a connection attempt, so a node that may only lack the route yet sends none.
+  void set_starting(bool is_starting) { is_starting_ = is_starting; }
+  bool is_starting() const { return is_starting_; }
   // The ranges in which some WireGuard client has routes of its own, which this table lacks.
   void set_client_scope(std::span<const Prefix> ranges);
 
@@ -152,6 +155,7 @@ class ForwardingTable {
   std::shared_ptr<const AclGate> gate_;
   std::vector<Prefix> lookup_ranges_;
   bool has_wg_clients_ = false;
+  bool is_starting_ = false;
 };
 
 }  // namespace ginnel::dataplane

@@ -77,7 +77,8 @@ PushResult Transmitter::push(Instant now, const ForwardingTable& table, ConstByt
   if (table.needs_lookup(packet->ip().destination))
     return {Outcome::kUnrouted, {}, std::exchange(next_segment_, 0)};
   const Destination* const to = table.route(packet->ip().destination);
-  if (to == nullptr) return reject(now, *packet, nullptr);
+  if (to == nullptr)
+    return table.is_starting() ? drop(Drop::kNoRoute) : reject(now, *packet, nullptr);
   if (const AclGate* const gate = table.gate()) {
     const auto verdict = gate->check(now, acl::Direction::kOut, packet->bytes());
     if (!verdict.allowed) return deny(now, *packet);

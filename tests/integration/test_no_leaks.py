@@ -6,6 +6,7 @@ import contextlib
 import json
 import random
 import re
+import select
 import socket
 import threading
 from pathlib import Path
@@ -201,18 +202,18 @@ def test_programs_only_wait_during_a_restart(lab, end):
             listener = lab.stack.enter_context(ns.socket(family_of(address), socket.SOCK_STREAM))
             listener.bind((address, 0))
             listener.listen()
-            listener.settimeout(TIMEOUT)
             client = lab.stack.enter_context(laptop.ns.socket(family_of(address), socket.SOCK_STREAM))
             client.setblocking(False)
             client.connect_ex(listener.getsockname())
-            waiting.append(listener)
+            waiting.append(client)
         with laptop.ns.entered():
             monitor = lab.stack.enter_context(socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK))
         addresses_of_both_families, deleted_address = 0x110, 21  # see rtnetlink(7)
         monitor.bind((0, addresses_of_both_families))
         laptop.up()
-        for listener in waiting:
-            listener.accept()[0].close()
+        for client, address in zip(waiting, servers, strict=True):
+            assert select.select([], [client], [], TIMEOUT)[1], address
+            assert client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == 0, (address, sender.errors)
     assert not sender.errors and not leaked(lab)
     with contextlib.suppress(BlockingIOError):
         while message := monitor.recv(4096):

@@ -39,6 +39,8 @@ class Lookups : Component {
   bool hold(Instant now, const Address& destination, ConstBytes packet,
             std::optional<wireguard::PeerHandle> client = std::nullopt);
 
+  // See ForwardingTable::set_starting().
+  bool is_starting() const { return client_.is_starting(); }
   // Call when a hub may have answered or gone offline.
   void review(Instant now);
   // Returns the packets whose wait has ended, in the order of their arrival.

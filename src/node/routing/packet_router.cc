@@ -77,7 +77,9 @@ void PacketRouter::release_packets(Instant now) {
 void PacketRouter::route_or_reject(Instant now, ConstBytes packet,
                                    const dataplane::IpPacket& header) {
   if (!table_builder_.has_route(header.destination)) {
-    const ConstBytes error = icmp_.unreachable(now, packet.first(header.size), header);
+    const ConstBytes error = lookups_.is_starting()
+                                 ? ConstBytes()
+                                 : icmp_.unreachable(now, packet.first(header.size), header);
     if (!error.empty()) out_.emit(TunPacket{to_vector(error.subspan(dataplane::kVnetHeaderBytes))});
     return out_.count_drop(DropReason::kNoRoute);
   }

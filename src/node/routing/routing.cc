@@ -35,6 +35,7 @@ dataplane::ForwardingTable Routing::forwarding_table() const {
 
 dataplane::ForwardingTable Routing::complete(dataplane::ForwardingTable table) const {
   table.set_gate(access.access_policy());
+  table.set_starting(directory_client_.is_starting());
   if (directory_client_.is_on_demand()) table.set_lookup_ranges(local_endpoints_.overlay());
   return table;
 }

@@ -34,6 +34,7 @@ void DirectoryClient::start(Instant now, const PersistentState& stored, bool is_
   if (!cache_.entries().empty() && std::ranges::count(cache_.covered(), directory::kAll) == 0)
     watches_.assume_large();
   was_complete_ = is_only_node && cache_.entries().empty() && !knows_hubs();
+  if (!was_complete_) starting_until_ = now + (config_.hub ? kResyncDuration : kReconnectGrace);
   set_global(now, GlobalRole::kRelay, config_.hub || config_.is_peer_relay());
   if (config_.hub) {
     activate(now, self_.id);
@@ -274,6 +275,11 @@ void DirectoryClient::review_at(Instant at) {
 void DirectoryClient::review(Instant now) {
   watches_.review_size();
   if (std::exchange(was_on_demand_, is_on_demand()) != is_on_demand()) out_.paths_changed();
+  // A hub's own list is loaded at once, but its nodes need time to return.
+  if (starting_until_ && (now >= *starting_until_ || (!config_.hub && is_loaded()))) {
+    starting_until_.reset();
+    out_.paths_changed();
+  }
   if (registrar_ && registrar_->registered_count() > 0) has_last_node_left_ = false;
   const bool before = was_complete_;
   const auto is_selective = [&](const auto& entry) {
@@ -442,7 +448,7 @@ void DirectoryClient::handle_timeout(Instant now) {
 }
 
 std::optional<Instant> DirectoryClient::next_timeout() const {
-  return earlier(earlier(timers_.next(), fetch_deadlines_.next()),
+  return earlier(earlier(earlier(timers_.next(), starting_until_), fetch_deadlines_.next()),
                  earlier(subscribers_.next_timeout(), watches_.next_timeout()));
 }
 

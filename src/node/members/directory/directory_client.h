@@ -49,6 +49,8 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   bool is_complete() const;
   // Whether an online hub has sent what this node watches by default.
   bool is_loaded() const;
+  // Whether this node has just started, and has yet to learn who is online.
+  bool is_starting() const { return starting_until_.has_value(); }
   bool has_online_hub() const { return watches_.has_online_hub(); }
   // Whether this node looks up peers when it needs them, because the network is large.
   bool is_on_demand() const { return !watches_.is_everything_needed(); }
@@ -158,6 +160,7 @@ class DirectoryClient final : Component, public ChannelDirectory, public Directo
   std::set<Id> clock_conflicts_;       // subscribers whose certificate is not valid by our clock
   std::set<Id> unsaved_;
   Timers<Timer> timers_;
+  std::optional<Instant> starting_until_;
   bool was_on_demand_ = false;
   bool was_complete_ = false;  // all subscribers were known when a hub was last reachable
 
