@@ -1,5 +1,6 @@
 #include "config/config_file.h"
 
+#include "base/byte_order_mark.h"
 #include "base/problem_ids.h"
 #include "config/etcd_keys.h"
 #include "crypto/base64.h"
@@ -55,16 +56,22 @@ std::filesystem::path resolve_config_path(const ConfigFile& file, std::string_vi
   return file.path.parent_path() / name;  // an absolute `name` is unchanged
 }
 
+static Error marked_key_error(const std::filesystem::path& path) {
+  return {Errc::kKeyUnreadable, path.string() + ": " + std::string(kByteOrderMarkProblem), ""};
+}
+
 Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::path& path) {
   auto bytes = io::read_file(path, {.bytes_max = 4096, .secret = true});
   if (!bytes) return Fail(bytes.error());
   std::string_view line = as_string_view(*bytes);
+  const bool is_marked = has_byte_order_mark(line);
   line = line.substr(0, line.find_first_of("\r\n"));
   auto key = crypto::from_base64(line);
   crypto::wipe(*bytes);
   auto out = key ? crypto::PresharedKey::from(*key) : std::nullopt;
   if (key) crypto::wipe(*key);
   if (out) return std::move(*out);
+  if (is_marked) return Fail(marked_key_error(path));
   return Fail(Error{Errc::kKeyUnreadable, path.string() + ": not a valid preshared key",
                     "wg genpsk > " + path.string()});
 }
@@ -151,6 +158,18 @@ Result<std::optional<wire::SharedSecretKeys>, Error> read_secret_network(const C
   if (network) return std::optional(*std::move(network));
   return Fail(Error{Errc::kInternal, "out of memory: deriving keys from the secret requires 64 MiB",
                     "free some memory or raise the process's memory limit"});
+}
+
+Result<void, Error> check_new_secret(const ConfigFile& file) {
+  const std::string& name = file.loaded.config.network.secret_file;
+  if (name.empty()) return {};
+  const std::filesystem::path path = resolve_config_path(file, name);
+  auto bytes = read_shared_secret(path);
+  if (!bytes) return Fail(bytes.error());
+  const bool is_marked = has_byte_order_mark(as_string_view(*bytes));
+  crypto::wipe(*bytes);
+  if (is_marked) return Fail(marked_key_error(path));
+  return {};
 }
 
 Result<void, Error> check_secret_files(const ConfigFile& file) {

@@ -40,6 +40,9 @@ std::filesystem::path resolve_config_path(const ConfigFile& file, std::string_vi
 // Checks that each file that the configuration names is readable, private and valid.
 // Errors: kConfigValue, kFile, kPermission, kKeyFileMode, kKeyUnreadable, kSecretWeak.
 Result<void, Error> check_secret_files(const ConfigFile& file);
+// A byte order mark would silently select another network. A node that already has an identity may
+// depend on it, so this is only for a new one.
+Result<void, Error> check_new_secret(const ConfigFile& file);
 // Reads a one-line base64 key. Errors: see check_secret_files.
 Result<crypto::PresharedKey, Error> read_preshared_key(const std::filesystem::path& path);
 // Derives the keys from network.secret_file, if set. Takes 0.15 s and 64 MiB. Errors: those

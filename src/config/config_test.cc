@@ -7,6 +7,7 @@
 #include "config/load.h"
 #include "config/schema.h"
 #include "config/show.h"
+#include "config/toml_file.h"
 
 namespace ginnel::config {
 namespace {
@@ -242,6 +243,31 @@ TEST(Config, SecretsAreNeverShown) {
       "public_key = \"B6N8vBQgk8i3VdwbEOhstCY3StFqqFPtC9/AsrhtHHw=\"\n";
   EXPECT_THAT(show(load(good).settings, {}), Not(HasSubstr("B6N8")));
   EXPECT_THAT(show(load(good).settings, {}), HasSubstr("public_key = \"(hidden)\""));
+}
+
+TEST(Config, SyntaxErrorsNameTheCause) {
+  for (const auto& [text, cause] : {std::pair("[network]\nretain = 45s\n", "\"45s\""),
+                                    {"[network]\nmetered = True\n", "true"},
+                                    {"[network]\nretain\xc2\xa0= 1\n", "no-break space"},
+                                    {"a = \"x\n", "closing quote"},
+                                    {"a = \"C:\\Users\"", "backslashes"},
+                                    {"name = 1\nname = 2", "'name'"},
+                                    {"\xff\xfe[", "UTF-8"}}) {
+    const Problem problem = load(text).problems.at(0);
+    EXPECT_THAT(problem.text, testing::HasSubstr(cause));
+  }
+}
+
+TEST(Config, RefusesDeepNesting) {
+  for (const std::string part : {"a.", "\"a,\".", "'#=' . ", "\"\\\"\"."}) {
+    std::string key;
+    for (int i = 0; i < 200'000; ++i) key += part;
+    for (const std::string& text :
+         {key + "a = 1", "[" + key + "a]", "x = \"\"\"\n'\"\"\"\"\ny = {" + key + "a = 1}"})
+      EXPECT_EQ(load(text).problems.at(0).code, Errc::kConfigSyntax) << part;
+  }
+  const std::string dots(100, '.');
+  EXPECT_TRUE(parse_toml("a = '" + dots + "' # " + dots + "\nb = \"\"\"\n" + dots + "\"\"\""));
 }
 
 TEST(Config, SyntaxErrorsDoNotLeakFileContent) {

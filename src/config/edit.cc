@@ -7,6 +7,7 @@
 // The result is parsed again. If the key does not have the wanted value then, the edit fails.
 #include "config/edit.h"
 
+#include "base/byte_order_mark.h"
 #include "config/load.h"
 #include "config/toml_file.h"
 
@@ -28,9 +29,13 @@ const Value* find_value(const Value& root, const KeyPath& path) {
   return key == nullptr ? nullptr : &key->value;
 }
 
+std::size_t start_of(std::string_view text) {
+  return text.starts_with(kUtf8Mark) ? kUtf8Mark.size() : 0;
+}
+
 // The byte offset of a position. Columns count characters (UTF-8), not bytes.
 std::size_t offset_of(std::string_view text, Position at) {
-  std::size_t offset = 0;
+  std::size_t offset = start_of(text);
   for (std::uint32_t line = 1; line < at.line; ++line) {
     const auto end = text.find('\n', offset);
     if (end == std::string_view::npos) return text.size();
@@ -58,7 +63,7 @@ bool is_header_of(std::string_view line, std::string_view section) {
 
 // Returns the offset after the line of the section's last key, or npos if it has no header.
 std::size_t end_of_section(std::string_view text, const Value& root, std::string_view section) {
-  std::size_t offset = 0;
+  std::size_t offset = start_of(text);
   std::size_t after = std::string_view::npos;
   while (offset < text.size() && after == std::string_view::npos) {
     const std::size_t end = std::min(text.find('\n', offset), text.size());

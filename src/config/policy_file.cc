@@ -1,5 +1,6 @@
 #include "config/policy_file.h"
 
+#include "base/byte_order_mark.h"
 #include "base/join_text.h"
 #include "base/problem_ids.h"
 #include "config/policy_dns.h"
@@ -147,6 +148,7 @@ Result<acl::NetworkPolicy, Error> load_policy(std::string_view text, std::string
 
 std::optional<std::string> policy_file_id(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r";
+  if (text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
   while (!text.empty()) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));

@@ -289,7 +289,7 @@ AssignError set_control_group(Config& c, const Value& v) {
 
 // Without its separator, "example.org" would also match "ann@not-example.org".
 AssignError set_enroll_owner_suffix(Config& c, const Value& v) {
-  if (!v.text.starts_with('@') || v.text.size() < 2 || !wire::is_valid_owner("a" + v.text))
+  if (!v.text.starts_with('@') || v.text.size() < 2 || !wire::is_valid_new_owner("a" + v.text))
     return "must be @ and a lowercase domain, such as \"@example.org\"";
   c.enroll.owner_suffix = v.text;
   return std::nullopt;

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 
+#include "base/byte_order_mark.h"
 #include "base/join_text.h"
+#include "config/toml_syntax.h"
 
 namespace ginnel::config {
 namespace {
@@ -76,22 +78,14 @@ const Field* Value::find(std::string_view key) const {
 }
 
 Result<Value, Problem> parse_toml(std::string_view text) {
+  if (has_utf16_mark(text))
+    return Fail(
+        Problem{{1, 1}, Errc::kConfigSyntax, "the file is in UTF-16; save it as UTF-8", ""});
+  if (auto problem = check_toml_nesting(text)) return Fail(*std::move(problem));
   try {
     return convert(toml::parse(text));
   } catch (const toml::parse_error& error) {
-    // The message may quote a secret from the file, so truncate it at the first quote unless that
-    // is just the expected character.
-    std::string message(error.description());
-    const auto quote = message.find('\'');
-    const bool expected = quote != std::string::npos && message.size() > quote + 2 &&
-                          message[quote + 2] == '\'' &&
-                          message.substr(0, quote).ends_with("expected ");
-    if (quote != std::string::npos) message.resize(expected ? quote + 3 : quote);
-    while (!message.empty() &&
-           (message.back() == ' ' || message.back() == ';' || message.back() == ','))
-      message.pop_back();
-    return Fail(Problem{position_of(error.source().begin), Errc::kConfigSyntax,
-                        "invalid TOML: " + message, ""});
+    return Fail(toml_problem(position_of(error.source().begin), error.description()));
   }
 }
 

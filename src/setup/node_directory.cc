@@ -78,6 +78,7 @@ Result<Rng, Error> kernel_rng() {
 
 Result<NodeDirectory, Error> read_node_directory(const StatePaths& paths) {
   NodeDirectory out;
+  std::optional<config::ConfigFile> loaded;
   std::error_code ignored;
   if (std::filesystem::exists(paths.config_file, ignored)) {
     const auto file =
@@ -90,13 +91,18 @@ Result<NodeDirectory, Error> read_node_directory(const StatePaths& paths) {
     auto secret_network = config::read_secret_network(*file);
     if (!secret_network) return Fail(secret_network.error());
     out.secret_network = *std::move(secret_network);
+    loaded = *file;
   }
-  if (!std::filesystem::exists(paths.state, ignored)) return out;
-  const auto store = store::StateStore::open(paths.state);
-  if (!store) return Fail(store.error());
-  auto identity = store::load_identity(*store);
-  if (!identity) return Fail(identity.error());
-  out.identity = std::move(*identity);
+  if (std::filesystem::exists(paths.state, ignored)) {
+    const auto store = store::StateStore::open(paths.state);
+    if (!store) return Fail(store.error());
+    auto identity = store::load_identity(*store);
+    if (!identity) return Fail(identity.error());
+    out.identity = std::move(*identity);
+  }
+  if (out.identity || !loaded) return out;
+  if (const auto checked = config::check_new_secret(*loaded); !checked)
+    return Fail(checked.error());
   return out;
 }
 
