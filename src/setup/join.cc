@@ -31,7 +31,8 @@ Error token_error(wire::TokenError error) {
       return {Errc::kVersion, "join: the token was created by an incompatible version",
               "run the same version of ginnel here and where the token is created"};
     case wire::TokenError::kChecksum:
-      return {Errc::kTokenMalformed, "join: the token is truncated or mistyped",
+      return {Errc::kTokenMalformed,
+              "join: the token is truncated, mistyped or followed by other text",
               hints::kRecreateToken};
   }
   return {Errc::kTokenMalformed, "join: malformed token", hints::kRecreateToken};

@@ -2,7 +2,6 @@
 
 #include "crypto/base64.h"
 #include "proto/wire/fields.h"
-#include "proto/wire/shared_secret.h"
 
 namespace ginnel::wire {
 namespace {
@@ -86,10 +85,16 @@ void encode_body(const Token& token, Writer& w) {
 }  // namespace
 
 Result<Token, TokenError> parse_token(std::string_view text) {
-  text = trimmed_secret(text);
-  if (text.size() > kTokenTextBytesMax || !text.starts_with(kTokenPrefix)) {
-    return Fail(TokenError::kMalformed);
-  }
+  // Mail clients wrap and quote a token, and editors encode it. The checksum detects real damage.
+  SecretBuffer kept{ByteVector(text.size())};
+  const auto end = std::ranges::copy_if(bytes_of(text), kept.bytes().begin(), [](std::byte b) {
+                     const char c = static_cast<char>(b);
+                     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+                            (c >= '0' && c <= '9') || c == '-' || c == '_';
+                   }).out;
+  text = as_string_view(ConstBytes(kept.bytes().begin(), end));
+  text.remove_prefix(std::min(text.find(kTokenPrefix), text.size()));
+  if (text.empty() || text.size() > kTokenTextBytesMax) return Fail(TokenError::kMalformed);
   text.remove_prefix(kTokenPrefix.size());
   auto decoded = crypto::from_base64(text, crypto::Base64::kUrlSafe);
   if (!decoded) {

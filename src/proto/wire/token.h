@@ -55,6 +55,7 @@ enum class TokenError : std::uint8_t {
   kVersion,    // created by another version
   kChecksum,   // truncated or mistyped
 };
+// Ignores what precedes the token, and all characters outside its alphabet.
 Result<Token, TokenError> parse_token(std::string_view text);
 
 // Returns an empty string if the token exceeds a limit.

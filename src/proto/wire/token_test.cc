@@ -27,9 +27,11 @@ TEST(Token, RoundTrips) {
   EXPECT_EQ(*parsed, token());
 }
 
-TEST(Token, IgnoresSurroundingWhitespace) {
-  EXPECT_TRUE(parse_token("  \r\n\t" + encode_token(token()) + "\n\n"));
-  EXPECT_EQ(parse_token(encode_token(token()).insert(20, " ")).error(), TokenError::kMalformed);
+TEST(Token, IgnoresWhatIsOutsideItsAlphabet) {
+  const std::string text = encode_token(token());
+  EXPECT_TRUE(parse_token("\xef\xbb\xbfYour token: \"" + text + "\"\r\n"));
+  for (std::size_t at = 0; at <= text.size(); ++at)
+    EXPECT_TRUE(parse_token(std::string(text).insert(at, std::string("\r\n> \0", 5)))) << at;
 }
 
 TEST(Token, DetectsTruncation) {
@@ -54,7 +56,7 @@ TEST(Token, DetectsTypos) {
 }
 
 TEST(Token, RejectsNonTokenText) {
-  for (const char* text : {"", "ginnel", "ginnel2-AAAA", "hello world", "ginnel1-$$$$"}) {
+  for (const char* text : {"", "ginnel", "ginnel2-AAAA", "hello world"}) {
     EXPECT_EQ(parse_token(text).error(), TokenError::kMalformed) << text;
   }
   EXPECT_EQ(parse_token("ginnel1-" + std::string(kTokenTextBytesMax, 'A')).error(),
