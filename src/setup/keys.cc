@@ -117,7 +117,11 @@ Result<json, Error> export_store(const store::StateStore& state, const store::Id
   if (!location || !own.id().is_hub() || !location->current.is_served_by(own.id())) return json();
   const kv::StoreAddress& address = location->current;
   std::unique_ptr<kv::Storage> storage;
-  if (address.hub) storage = std::make_unique<kv::SqliteStorage>(state.directory(), address);
+  if (address.hub) {
+    auto file = std::make_unique<kv::SqliteStorage>(state.directory(), address);
+    file->set_read_only();
+    storage = std::move(file);
+  }
   if (!address.hub && open_etcd) storage = open_etcd(own.enrollment.network, address);
   if (!storage)
     return Fail(Error{Errc::kUnavailable, "the key-value store is in etcd, but hub.etcd is not set",

@@ -20,14 +20,15 @@ class SqliteConnection {
  public:
   using Parameter = std::variant<ConstBytes, std::int64_t>;
 
-  explicit SqliteConnection(const std::filesystem::path& file, int busy_timeout_ms = 0) {
+  explicit SqliteConnection(const std::filesystem::path& file, int busy_timeout_ms = 0,
+                            int mode = SQLITE_OPEN_READWRITE) {
     io::assert_may_block("opening a database");
     // SQLite would wait indefinitely for a writer if one of its files were a FIFO.
     for (const char* suffix : {"", "-journal", "-wal", "-shm"}) {
       if (std::error_code ignored; std::filesystem::is_fifo(file.string() + suffix, ignored))
         status_ = SQLITE_CANTOPEN;
     }
-    if (ok()) check(sqlite3_open_v2(file.string().c_str(), &db_, SQLITE_OPEN_READWRITE, nullptr));
+    if (ok()) check(sqlite3_open_v2(file.string().c_str(), &db_, mode, nullptr));
     if (ok()) check(sqlite3_busy_timeout(db_, busy_timeout_ms));
   }
   SqliteConnection(const SqliteConnection&) = delete;

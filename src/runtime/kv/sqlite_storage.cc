@@ -62,14 +62,15 @@ Result<bool, Response> SqliteStorage::begin() {
   if (db_ && db_->has_moved()) db_.reset();
   if (!db_) {
     if (std::error_code error; !std::filesystem::exists(path_, error) && !error) return false;
-    db_.emplace(path_, kKvBusyTimeoutMs);
+    db_.emplace(path_, kKvBusyTimeoutMs,
+                is_read_only_ ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE);
     if (query_number("PRAGMA user_version") > kKvFileVersion) {
       db_.reset();
       return Fail(
           failure(Status::kUnavailable,
                   path_.string() + " was written by a newer release of ginnel; upgrade the hub"));
     }
-    db_->execute("PRAGMA journal_mode = WAL");
+    if (!is_read_only_) db_->execute("PRAGMA journal_mode = WAL");
     db_->execute("PRAGMA synchronous = FULL");
     is_configured_ = db_->ok();
     // A process that was killed may have left a commit that is visible, but not yet on disk.
@@ -83,6 +84,7 @@ Result<bool, Response> SqliteStorage::begin() {
 
 // Syncs the log. It stays valid if the disk is too full to copy it into the file.
 void SqliteStorage::checkpoint() {
+  if (is_read_only_) return;
   db_->execute("PRAGMA wal_checkpoint");
   db_->roll_back();
 }

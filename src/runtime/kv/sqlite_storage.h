@@ -28,6 +28,10 @@ class SqliteStorage final : public Storage {
                 std::size_t quota_bytes = kQuotaBytes)
       : path_(directory / (storage_name(store) + ".db")), quota_bytes_(quota_bytes) {}
 
+  // For another process than the hub. It never checkpoints, which can corrupt a file that the hub
+  // is writing with SQLite before 3.51.3.
+  void set_read_only() { is_read_only_ = true; }
+
   Result<View, Response> read(const Query& query) override;
   Result<std::uint64_t, Response> commit(const Transaction& transaction) override;
   Result<void, Response> sync() override;
@@ -43,6 +47,7 @@ class SqliteStorage final : public Storage {
 
   const std::filesystem::path path_;
   const std::size_t quota_bytes_;
+  bool is_read_only_ = false;
   std::optional<store::SqliteConnection> db_;
   bool is_configured_ = false;
   bool in_transaction_ = false;
