@@ -17,6 +17,10 @@
 /// standalone members without a directory save nothing. Once replicated, an entry outlives its
 /// writer.
 ///
+/// Until its first sync, a peer reads from the copy that it saved earlier. A read that finds
+/// nothing then fails with kUnavailable or kClock, after waiting for the sync in the member's first
+/// 5 s.
+///
 /// Read errors: kUsage (gossip disabled), kWrongApp (a Memberlist whose app is not "ginnel"),
 /// kClosed and, for a daemon client, those of Node::attach().
 ///

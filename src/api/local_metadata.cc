@@ -44,26 +44,47 @@ void LocalMetadata::apply(const swim::metadata::Key& key, std::optional<ConstByt
   done(ran ? out : ran);
 }
 
+template <class T>
+void LocalMetadata::read(auto find, ResultCallback<T> done, const CancelToken& token) {
+  // Returns how long to wait instead, if it `may_wait`.
+  const auto attempt = [this, find, done = std::move(done)](bool may_wait) {
+    T found;
+    Result<void, Error> checked;
+    Nanoseconds delay{};
+    const auto ran = with_store([&](swim::Agent& agent, Instant now) {
+      if (find(agent.shared(), found)) return;
+      checked = check_absence(agent.shared(), now);
+      if (may_wait) delay = agent.shared().write_delay(now);
+    });
+    if (delay > 0ns) return delay;
+    if (!ran) checked = ran;
+    done(checked ? Result<T, Error>(std::move(found)) : Fail(checked.error()));
+    return delay;
+  };
+  if (const Nanoseconds delay = attempt(true); delay > 0ns)
+    wait_synced(delay, [attempt](const auto&) { attempt(false); }, token);
+}
+
 void LocalMetadata::get(const MetadataKey& key, ResultCallback<std::optional<SharedValue>> done,
-                        const CancelToken&) {
-  std::optional<SharedValue> out;
-  const auto ran = with_store([&](swim::Agent& agent, Instant) {
-    if (auto item = agent.shared().get(to_store_key(key)))
+                        const CancelToken& token) {
+  const auto find = [stored_key = to_store_key(key)](const swim::metadata::Metadata& metadata,
+                                                     std::optional<SharedValue>& out) {
+    if (auto item = metadata.read(stored_key))
       out = SharedValue{item->key.name, std::move(item->value), item->version.text(),
                         item->version.writer};
-  });
-  if (!ran) return done(Fail(ran.error()));
-  done(std::move(out));
+    return out.has_value();
+  };
+  read<std::optional<SharedValue>>(find, std::move(done), token);
 }
 
 void LocalMetadata::keys(std::string_view prefix, ResultCallback<std::vector<std::string>> done,
-                         const CancelToken&) {
-  std::vector<std::string> out;
-  const auto ran = with_store([&](swim::Agent& agent, Instant) {
-    for (const auto& item : agent.shared().list(to_store_key(prefix))) out.push_back(item.key.name);
-  });
-  if (!ran) return done(Fail(ran.error()));
-  done(std::move(out));
+                         const CancelToken& token) {
+  const auto find = [start = to_store_key(prefix)](const swim::metadata::Metadata& metadata,
+                                                   std::vector<std::string>& out) {
+    for (const auto& item : metadata.read_all(start)) out.push_back(item.key.name);
+    return !out.empty();
+  };
+  read<std::vector<std::string>>(find, std::move(done), token);
 }
 
 }  // namespace ginnel::api

@@ -27,6 +27,9 @@ class LocalMetadata : public MetadataBackend {
   // Calls `done` once the writes so far are on disk, if this member saves them.
   virtual void save(ResultCallback<void> done) = 0;
 
+  // Completes with what `find(metadata, out)` finds. A miss may wait for the first sync.
+  template <class T>
+  void read(auto find, ResultCallback<T> done, const CancelToken& token);
   void apply(const swim::metadata::Key& key, std::optional<ConstBytes> value,
              const ResultCallback<void>& done);
 };

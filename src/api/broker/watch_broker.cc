@@ -132,7 +132,7 @@ void WatchBroker::report_connection(Watcher& watcher) {
 void WatchBroker::report_values(Watcher& watcher) {
   const swim::Agent* agent = core_.cluster().agent();
   if (!agent || watcher.sent_bytes >= kWindowBytes) return;
-  const swim::metadata::Store& store = agent->shared().store();
+  const swim::metadata::Store& store = agent->shared().readable();
   while (watcher.sent_bytes < kWindowBytes) {
     auto update = watcher.values->peek(store);
     if (!update) {

@@ -5,7 +5,7 @@ ginnel_module(swim
     suspicion.cc swim.cc swim_gossip.cc swim_probe.cc swim_push_pull.cc swim_receive.cc swim_star.cc
     queries.cc swim_stream.cc vsn.cc wire.cc
     metadata/anti_entropy.cc metadata/key.cc metadata/metadata.cc metadata/skew_detector.cc
-    metadata/store.cc metadata/watch.cc
+    metadata/read_cache.cc metadata/store.cc metadata/watch.cc
     metadata/version.cc metadata/wire.cc metadata/write_error.cc serf/coordinate.cc
     serf/dedup_buffer.cc serf/filter.cc serf/intents.cc serf/key_query.cc serf/pattern.cc
     serf/serf.cc serf/serf_query.cc serf/tags.cc serf/user_state.cc serf/wire.cc

@@ -124,6 +124,9 @@ class Agent {
                metadata::Persistence persistence = metadata::Persistence::kReplica) {
     metadata_.restore(now, rows, persistence);
   }
+  void set_read_cache(std::optional<metadata::ReadCache> cache) {
+    metadata_.set_cache(std::move(cache));
+  }
   metadata::Rows take_unsaved() { return metadata_.take_unsaved(); }
   // See Metadata::inherit. Call it right after start().
   void inherit(Instant now, metadata::Store store, const std::string& former_name) {

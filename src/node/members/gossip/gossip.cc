@@ -80,6 +80,8 @@ Gossip::Gossip(const Options& options, const Directory& directory, const Pins& p
   if (options.saved)
     agent_.restore(now, *options.saved,
                    self_.is_hub() ? Persistence::kReplica : Persistence::kJournal);
+  if (options.saved && !self_.is_hub() && !options.self.is_ephemeral)
+    agent_.set_read_cache(swim::metadata::ReadCache(*options.saved, agent_.shared().store()));
   agent_.start(now);
 }
 
@@ -442,6 +444,7 @@ void Gossip::rename(const Options& options, Rng rng, Instant now) {
     if (std::holds_alternative<swim::serf::SerfEvent>(*event)) deliver(*std::move(event));
   }
   swim::metadata::Store store = agent_.shared().store();
+  auto cache = agent_.shared().cache();
   const std::string former_name = agent_.swim().config().name;
   std::destroy_at(&agent_);
   std::construct_at(&agent_, agent_config(options, tags_, authenticator_), std::move(rng));
@@ -449,6 +452,7 @@ void Gossip::rename(const Options& options, Rng rng, Instant now) {
   agent_.set_clock(now, options.wall);
   agent_.start(now);
   agent_.inherit(now, std::move(store), former_name);
+  agent_.set_read_cache(std::move(cache));
   joining_ = has_joined_ = false;
   join_backoff_ = {};
   timers_.set(Timer::kJoin, now + kRejoinDelay);

@@ -66,6 +66,7 @@ void Metadata::handle_timeout(Instant now) {
   remove_stale_entries(now);
   redate_unchecked_writes(now);
   renew_owned(now);
+  if (cache_) cache_->save_lazily(now, store_);
   if (swim_.is_receiving_from(source_)) return;
   swim_.send_with_probe([this, now] { return encode_root(now, false); });
 }
@@ -117,6 +118,11 @@ void Metadata::extend_grace(Instant now) {
 void Metadata::become_synced() {
   if (!is_synced()) resynced_ = true;
   sync_state_ = SyncState::kSynced;
+  if (cache_ && cache_->entries()) {
+    cache_->handle_synced();
+    cache_->save(store_);
+    resynced_ = true;
+  }
   timers_.stop(Timer::kGrace);
 }
 
@@ -130,6 +136,7 @@ void Metadata::become_unsynced(Instant now, std::uint64_t future_time) {
 }
 
 void Metadata::hand_over(Instant now) {
+  if (cache_) cache_->save(store_);
   if (writes_ > 0) catch_up(now);
 }
 

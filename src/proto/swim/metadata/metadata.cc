@@ -30,6 +30,12 @@ void Metadata::restore(Instant now, const Rows& rows, Persistence persistence) {
     owned_.emplace(item.key.wire(), std::move(item.value));
 }
 
+Rows Metadata::take_unsaved() {
+  Rows out = store_.take_unsaved();
+  if (cache_) out.merge(cache_->take_unsaved());
+  return out;
+}
+
 void Metadata::inherit(Instant now, Store entries, const std::string& former_name) {
   store_ = std::move(entries);
   for (const Item& item : list({Keyspace::kMember, former_name, ""})) {
@@ -77,6 +83,7 @@ std::optional<Changed> Metadata::poll_event() {
 }
 
 void Metadata::emit_changed(const Change& change) {
+  if (cache_) cache_->apply(change);
   if (events_.size() == kEventsMax) {
     resynced_ = true;
     return;
@@ -171,16 +178,16 @@ Result<Version, WriteError> Metadata::write(Instant now, const Key& key, bool de
   return Version{change.time, local_name()};
 }
 
-std::optional<Item> Metadata::get(const Key& key) const {
-  const Entry* entry = store_.find(key.wire());
+std::optional<Item> Metadata::get_from(const Store& store, const Key& key) {
+  const Entry* entry = store.find(key.wire());
   if (entry == nullptr || entry->deleted) return std::nullopt;
   return Item{key, entry->version, entry->value};
 }
 
-std::vector<Item> Metadata::list(const Key& prefix) const {
+std::vector<Item> Metadata::list_from(const Store& store, const Key& prefix) {
   std::vector<Item> out;
   const std::string start = prefix.wire();
-  store_.for_each([&](const Entry& entry) {
+  store.for_each([&](const Entry& entry) {
     if (entry.deleted || !entry.key.starts_with(start)) return;
     out.push_back({*Key::from_wire(entry.key), entry.version, entry.value});
   });

@@ -20,6 +20,7 @@
 
 #include "base/timers.h"
 #include "proto/swim/metadata/limits.h"
+#include "proto/swim/metadata/read_cache.h"
 #include "proto/swim/metadata/skew_detector.h"
 #include "proto/swim/metadata/wire.h"
 #include "proto/swim/swim.h"
@@ -76,13 +77,16 @@ class Metadata {
   bool is_skewed(Instant now) const;
   // Returns false if an application's write would be misordered because of clock skew.
   bool can_order_writes(Instant now) const;
-  // How long an application's write should wait for the first sync.
+  // How long an application's write, or a read that finds nothing, should wait for the first sync.
   Nanoseconds write_delay(Instant now) const {
     return is_synced() ? 0ns : std::max(0ns, delay_writes_until_ - now);
   }
   // See Store. Call restore() between set_clock() and start().
   void restore(Instant now, const Rows& rows, Persistence persistence);
-  Rows take_unsaved() { return store_.take_unsaved(); }
+  // Call it after restore() or inherit().
+  void set_cache(std::optional<ReadCache> cache) { cache_ = std::move(cache); }
+  const std::optional<ReadCache>& cache() const { return cache_; }
+  Rows take_unsaved();
   // Call before leaving. Passes on the local writes that gossip has not sent yet.
   void hand_over(Instant now);
   // Imports the store that this member had under `former_name`, and rewrites its owned entries.
@@ -95,8 +99,11 @@ class Metadata {
   Result<Version, WriteError> put(Instant now, const Key& key, ConstBytes value);
   Result<Version, WriteError> erase(Instant now, const Key& key);
   // These skip tombstones.
-  std::optional<Item> get(const Key& key) const;
-  std::vector<Item> list(const Key& prefix) const;  // sorted
+  std::optional<Item> get(const Key& key) const { return get_from(store_, key); }
+  std::vector<Item> list(const Key& prefix) const { return list_from(store_, prefix); }  // sorted
+  // The same for an application; see readable().
+  std::optional<Item> read(const Key& key) const { return get_from(readable(), key); }
+  std::vector<Item> read_all(const Key& prefix) const { return list_from(readable(), prefix); }
 
   void handle_timeout(Instant now);
   std::optional<Instant> next_timeout() const { return earlier(timers_.next(), pulls_.next()); }
@@ -105,6 +112,10 @@ class Metadata {
   bool take_resynced() { return std::exchange(resynced_, false); }
 
   const Store& store() const { return store_; }
+  // What applications see: the cache until the first sync, and then the replica.
+  const Store& readable() const {
+    return cache_ && cache_->entries() ? *cache_->entries() : store_;
+  }
   std::uint64_t rejected(MergeResult reason) const {
     return rejected_[static_cast<std::size_t>(reason)];
   }
@@ -118,6 +129,8 @@ class Metadata {
   enum class SyncState { kStandalone, kWaiting, kSynced };
 
   // metadata.cc
+  static std::optional<Item> get_from(const Store& store, const Key& key);
+  static std::vector<Item> list_from(const Store& store, const Key& prefix);
   const std::string& local_name() const;
   Authenticator* authenticator() const { return swim_.config().authenticator; }
   bool is_trusted(const Endpoint& from) const {
@@ -166,6 +179,7 @@ class Metadata {
   Swim& swim_;
   Rng rng_;
   Store store_;
+  std::optional<ReadCache> cache_;
   std::map<std::string, ByteVector> owned_;  // desired values of our entries, by wire key
   DeadlineQueue<std::uint64_t> pulls_;       // pending fetches of announced values
   Timers<Timer> timers_;

@@ -85,6 +85,8 @@ class Store {
   // Archives an expired tombstone of another replica, unless a later version is known.
   void import_archived(const Change& tombstone);
   MergeResult apply(Instant now, const Change& change);
+  // Like apply(), without any check.
+  void overwrite(const Change& change) { replace(key_hash(change.key), change, ""); }
   // Runs the checks of apply(), except for capacity. Returns kApplied if they pass.
   MergeResult validate(Instant now, const Change& change) const;
   // After kFull, returns true if the limit on entries was reached and tombstones count toward it.

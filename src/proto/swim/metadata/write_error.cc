@@ -65,4 +65,13 @@ Result<void, Error> check_synced(const Metadata& metadata, Instant now) {
       Error{Errc::kTimeout, "this member has not received all metadata yet", hints::kCheckMembers});
 }
 
+Result<void, Error> check_absence(const Metadata& metadata, Instant now) {
+  if (metadata.is_synced()) return {};
+  if (metadata.is_skewed(now)) return check_synced(metadata, now);
+  return Fail(Error{
+      Errc::kUnavailable,
+      "cannot tell whether that exists: this member has not received all metadata since it started",
+      hints::kCheckMembers});
+}
+
 }  // namespace ginnel::swim::metadata
