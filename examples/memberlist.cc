@@ -8,7 +8,9 @@ int main(int argc, char** argv) {
     std::cerr << "usage: memberlist NAME ADDR[:PORT] [SEED]\n";
     return 2;
   }
-  auto list = ginnel::gossip::Memberlist::create({.name = argv[1], .bind = argv[2]}).value();
+  // Outside a trusted network, set `keys` instead of `insecure`.
+  using ginnel::gossip::Memberlist;
+  auto list = Memberlist::create({.name = argv[1], .bind = argv[2], .insecure = true}).value();
   if (argc > 3) list.join({argv[3]}).value();
   for (const auto& member : list.members())
     std::cout << member.name << " at " << member.address << std::endl;

@@ -251,7 +251,7 @@ func TestOutboxOutlivesItsHandleAndKeepsDeadLetters(t *testing.T) {
 		if concurrency == 2 && must(outbox.RetryDeadLetter(ctx, "bad")) != 1 {
 			t.Error("nothing to retry")
 		}
-		check(outbox.Flush(ctx))
+		expectError(t, outbox.Flush(ctx), ginnel.ErrReplyFailed)
 		letters := must(outbox.DeadLetters(ctx, 0))
 		if len(letters) != 1 || letters[0].Headers["k"] != "bad" || letters[0].DeliveryCount != 1 {
 			t.Errorf("%+v", letters)

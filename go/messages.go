@@ -152,7 +152,7 @@ type SubscribeOptions struct {
 var ErrRejected = errors.New("ginnel: the handler rejects the message")
 
 // OnMessage calls handler for each message on a channel, or on all channels with a prefix such as
-// "tele.*". An error fails the sender's SendAcked with ErrReplyFailed, and makes an outbox try again.
+// "tele.*". The sender gets an error's text with ErrReplyFailed, and an outbox tries again.
 func (n *Node) OnMessage(channel string, options *SubscribeOptions, handler func(Message) error) (*Subscription, error) {
 	chosen := orDefault(options)
 	var a arguments
@@ -201,8 +201,18 @@ func handleBatch(inbox *C.ginnel_inbox, s *Subscription, handler func(Message) e
 	if errors.Is(err, ErrRejected) {
 		failed = C.GINNEL_INBOX_REJECTED
 	}
-	C.ginnel_inbox_settle(inbox, C.size_t(seen), failed)
+	withReason(err, func(reason *C.char) { C.ginnel_inbox_settle_with_reason(inbox, C.size_t(seen), failed, reason) })
 	return true
+}
+
+// withReason passes the text of a handler's error, which may be nil, to settle.
+func withReason(err error, settle func(*C.char)) {
+	var reason *C.char
+	if err != nil {
+		reason = C.CString(err.Error())
+		defer C.free(unsafe.Pointer(reason))
+	}
+	settle(reason)
 }
 
 func handleConcurrently(inbox *C.ginnel_inbox, slots chan struct{}, handler func(Message) error) bool {
@@ -219,8 +229,8 @@ func handleConcurrently(inbox *C.ginnel_inbox, slots chan struct{}, handler func
 		defer C.ginnel_delivery_free(delivery)
 		if err := handler(message); err == nil {
 			C.ginnel_delivery_complete(delivery)
-		} else if errors.Is(err, ErrRejected) {
-			C.ginnel_delivery_reject(delivery)
+		} else {
+			withReason(err, func(reason *C.char) { C.ginnel_delivery_fail(delivery, flag(errors.Is(err, ErrRejected)), reason) })
 		}
 	}()
 	return true

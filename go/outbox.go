@@ -26,7 +26,7 @@ type Outbox struct {
 type OutboxOptions struct {
 	Path          string // default: outbox.db in the state directory; an attached or ephemeral node needs one
 	MaxBytes      uint64 // the capacity; default: 256 MiB
-	MaxDeliveries uint32 // the failed deliveries after which a message is a dead letter; default: 20
+	MaxDeliveries uint32 // the failed deliveries after which a message is a dead letter; default: no limit, but 20 for @any
 	// OnExpired gets each message whose TTL has ended, in a goroutine of its own. The message is deleted
 	// if it returns nil, and is otherwise reported again. Messages can have a TTL only if it is set.
 	OnExpired func(StoredMessage) error
@@ -165,7 +165,8 @@ func (o *Outbox) Send(ctx context.Context, peer, channel string, data []byte, op
 	return id, err
 }
 
-// Flush waits until each message so far has been handled, has expired or is a dead letter.
+// Flush waits until each message so far has been handled, has expired or is a dead letter. It fails
+// with ErrReplyFailed if one has become a dead letter since the previous Flush.
 func (o *Outbox) Flush(ctx context.Context) error {
 	return o.call(ctx, &arguments{}, nil, func(outbox *C.ginnel_outbox) *C.ginnel_future {
 		return C.ginnel_outbox_flush(outbox, timeout(ctx))
@@ -177,6 +178,20 @@ func (o *Outbox) Pending() int {
 	o.lock.RLock()
 	defer o.lock.RUnlock()
 	return int(C.ginnel_outbox_pending(o.handle))
+}
+
+// OldestAge returns how long the oldest of the pending messages has been stored, or 0.
+func (o *Outbox) OldestAge() time.Duration {
+	o.lock.RLock()
+	defer o.lock.RUnlock()
+	return time.Duration(C.ginnel_outbox_oldest_age_ms(o.handle)) * time.Millisecond
+}
+
+// LastError returns the latest failure to deliver a message, or nil if the outbox has been empty since.
+func (o *Outbox) LastError() error {
+	o.lock.RLock()
+	defer o.lock.RUnlock()
+	return check(func(failure *C.ginnel_error) { C.ginnel_outbox_last_error(o.handle, failure) })
 }
 
 // DeadLetters returns the oldest messages that were rejected or have reached MaxDeliveries. A limit

@@ -30,7 +30,7 @@ class Member:
                        f"-rpc-addr={self.ip}:7373", "-profile=lan", "-log-level=info"]
             command += [f"-retry-join={address}" for address in join]
         else:
-            command = [ginnel, "gossip", "--bind", f"{self.ip}:{PORT}", "--app", "serf", "--name",
+            command = [ginnel, "gossip", "--bind", f"{self.ip}:{PORT}", "--app", "serf", "--insecure", "--name",
                        self.name, "--json", "--dir", os.path.join(workdir, self.name)]
             command += [arg for address in join for arg in ("--join", address)]
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE,

@@ -109,8 +109,8 @@ class GINNEL_EXPORT Admin {
   /// diff_policy().
   Future<Result<void, Error>> apply_policy(std::string_view toml,
                                            const ApplyPolicyOptions& options = {});
-  /// Keeps the pending policy. Fails with kUsage if there is none, or with kConflict if another
-  /// admin key has applied it.
+  /// Keeps the pending policy. Fails with kUsage if there is none, or with kConflict if it may be
+  /// another admin's. After apply_policy() on this Node, only that call's policy is confirmed.
   Future<Result<void, Error>> confirm_policy();
   /// Undoes the last change of the policy, or returns to an earlier one. Fails with kUsage if there
   /// is no such policy.

@@ -453,7 +453,7 @@ GINNEL_EXPORT ginnel_subscription* ginnel_on_message(ginnel_node* node, const ch
                                                      const ginnel_subscribe_options* options,
                                                      ginnel_error* error);
 /** Like ginnel_on_message, but only looks: an observer is never chosen by `@any`, and never
- * acknowledges a durable message. See Node::observe() in node.h. */
+ * confirms a message. See Node::observe() in node.h. */
 GINNEL_EXPORT ginnel_subscription* ginnel_observe(ginnel_node* node, const char* channel,
                                                   ginnel_message_fn handler, void* user,
                                                   ginnel_error* error);
@@ -469,6 +469,10 @@ GINNEL_EXPORT ginnel_delivery* ginnel_defer(const ginnel_message* message);
 GINNEL_EXPORT void ginnel_delivery_complete(ginnel_delivery* delivery);
 /** Refuses a deferred message permanently, which makes a durable one a dead letter. */
 GINNEL_EXPORT void ginnel_delivery_reject(ginnel_delivery* delivery);
+/** Fails a deferred message, or rejects it if `is_permanent` is nonzero. The sender's error, and a
+ * dead letter, get the first 255 bytes of `reason`, which may be NULL. */
+GINNEL_EXPORT void ginnel_delivery_fail(ginnel_delivery* delivery, int is_permanent,
+                                        const char* reason);
 /** Returns a deferred message unprocessed. To leave it for the next subscriber, unsubscribe first
  * and decline that sender's later messages too. Otherwise its sender gets an error. */
 GINNEL_EXPORT void ginnel_delivery_decline(ginnel_delivery* delivery);
@@ -496,6 +500,7 @@ typedef struct ginnel_batch {
   uint32_t delivery_count; /**< See ginnel_message.delivery_count. */
   /** The headers of each message; see ginnel_header(). NULL if none has any. */
   const char* const* const* headers;
+  int wants_ack; /**< Nonzero for an acknowledged or durable message, which has its own batch. */
 } ginnel_batch;
 /** Signals the first arrival, and then the first one after each take that returned NULL.
  * Return nonzero to be called again after other pending callbacks. */
@@ -517,9 +522,12 @@ GINNEL_EXPORT const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox);
 /** For ginnel_inbox_settle: like ginnel_delivery_reject. */
 #define GINNEL_INBOX_REJECTED 3
 /** Confirms the first `seen` messages of the current batch to their sender, and puts the others
- * back. If `failed` is nonzero, an acknowledged send fails with GINNEL_E_REPLY_FAILED. Settle every
- * few milliseconds, so that other senders get their turn. */
+ * back. If `failed` is nonzero, the last of them fails with GINNEL_E_REPLY_FAILED. Settle after
+ * each failure, and every few milliseconds, so that other senders get their turn. */
 GINNEL_EXPORT void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed);
+/** Like ginnel_inbox_settle, with a `reason` as for ginnel_delivery_fail. */
+GINNEL_EXPORT void ginnel_inbox_settle_with_reason(ginnel_inbox* inbox, size_t seen, int failed,
+                                                   const char* reason);
 /** Instead of ginnel_inbox_settle: defers the batch's first message, like ginnel_defer, and puts
  * the others back. */
 GINNEL_EXPORT ginnel_delivery* ginnel_inbox_defer(ginnel_inbox* inbox);
@@ -750,6 +758,10 @@ typedef void (*ginnel_identity_fn)(void* user, const ginnel_identity* identity);
  * as in a forked worker; see ginnel::whois(). */
 GINNEL_EXPORT int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* user,
                                ginnel_error* error);
+/** Reads from an accepted socket like recv(), but `received` is 0 only if the peer has finished. A
+ * cut connection fails with GINNEL_E_UNREACHABLE. `node` is as for ginnel_whois. */
+GINNEL_EXPORT int ginnel_receive(ginnel_node* node, int fd, void* buffer, size_t size,
+                                 size_t* received, ginnel_error* error);
 /** Like ginnel_whois, given the socket's remote address (a path, optionally after "unix:") or the
  * overlay address in it. An address proves nothing unless it is of such a socket. */
 GINNEL_EXPORT int ginnel_whois_address(ginnel_node* node, const char* address,
@@ -920,7 +932,8 @@ typedef struct ginnel_outbox_options {
   uint64_t max_bytes;           /**< The capacity. Default: 256 MiB. */
   ginnel_expired_fn on_expired; /**< Required for messages with a TTL. */
   void* user;                   /**< Passed to `on_expired`. */
-  uint32_t max_deliveries;      /**< Before a message becomes a dead letter. Default: 20. */
+  /** Before a message becomes a dead letter. Default: no limit, but 20 for `@any`. */
+  uint32_t max_deliveries;
 } ginnel_outbox_options;
 /** Initializer for a ginnel_outbox_options that selects all defaults. */
 #define GINNEL_OUTBOX_OPTIONS_INIT {sizeof(ginnel_outbox_options), NULL, 0, NULL, NULL, 0}
@@ -944,7 +957,8 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_send(ginnel_outbox* outbox, const cha
                                                 const char* channel, const void* data, size_t size,
                                                 const ginnel_outbox_send_options* options);
 /** Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
- * After GINNEL_E_TIMEOUT, the messages stay stored. */
+ * Fails with GINNEL_E_REPLY_FAILED if one has become a dead letter since the previous flush. After
+ * GINNEL_E_TIMEOUT, the messages stay stored. */
 GINNEL_EXPORT ginnel_future* ginnel_outbox_flush(ginnel_outbox* outbox, int64_t timeout_ms);
 /** Options for ginnel_outbox_dead_letters(). */
 typedef struct ginnel_dead_letter_options {
@@ -961,6 +975,10 @@ GINNEL_EXPORT ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* out
                                                               const char* id);
 /** Returns the number of stored messages, without the dead letters. */
 GINNEL_EXPORT size_t ginnel_outbox_pending(const ginnel_outbox* outbox);
+/** Returns how long the oldest of those messages has been stored, or 0. */
+GINNEL_EXPORT int64_t ginnel_outbox_oldest_age_ms(const ginnel_outbox* outbox);
+/** Returns the latest failure to deliver a message, or GINNEL_OK if the outbox was empty since. */
+GINNEL_EXPORT int ginnel_outbox_last_error(const ginnel_outbox* outbox, ginnel_error* error);
 /** Commits pending calls and releases the file; wait for the result before reopening it. Blocks
  * while `on_expired` is running, but does not wait for delivery. Other threads may still use the
  * handle, and get GINNEL_E_CLOSED. */

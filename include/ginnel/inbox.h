@@ -30,11 +30,12 @@ class GINNEL_EXPORT Inbox {
     std::vector<std::uint32_t> ends;    ///< The offset in `data` at which each payload ends.
     std::uint32_t delivery_count = 1;   ///< See Message::delivery_count().
     std::vector<Headers> headers = {};  ///< Of each message. Empty if none has any.
+    bool wants_ack = false;             ///< See Message::wants_ack().
   };
   /// How the processing of the last seen message ended.
   enum class Outcome {
     kCompleted,  ///< Successfully.
-    kFailed,     ///< With an error, which fails an acknowledged message.
+    kFailed,     ///< See Delivery::fail().
     kAborted,    ///< It was interrupted. The sender is told that the outcome is unknown.
     kRejected,   ///< See Delivery::reject().
   };
@@ -47,8 +48,9 @@ class GINNEL_EXPORT Inbox {
   /// a message or the network.
   virtual std::optional<Batch> take() = 0;
   /// Confirms the first `seen` messages of the current batch to their sender, and puts the others
-  /// back. Settle every few milliseconds, so that other senders get their turn.
-  virtual void settle(std::size_t seen, Outcome outcome) = 0;
+  /// back. Settle after each failure, and every few milliseconds, so that other senders get their
+  /// turn.
+  virtual void settle(std::size_t seen, Outcome outcome, std::string_view reason = {}) = 0;
   /// Instead of settle(): postpones the acknowledgment of the batch's first message, like
   /// Message::defer(), and puts the others back. Messages can thus be processed concurrently.
   /// Later batches have one message each.

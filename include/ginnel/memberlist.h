@@ -3,7 +3,7 @@
 /// hashicorp/memberlist and pekonode.
 ///
 /// @code
-///   auto list = ginnel::gossip::Memberlist::create({.name = "a", .bind = "10.0.0.5"}).value();
+///   auto list = ginnel::gossip::Memberlist::create({.bind = "10.0.0.5", .keys = {key}}).value();
 ///   list.join({"10.0.0.2"}).value();
 ///   for (const auto& member : list.members()) std::puts(member.name.c_str());
 /// @endcode
@@ -187,6 +187,9 @@ struct MemberlistOptions {
   /// Where to save the metadata store across restarts. It is created if necessary, and only one
   /// member can use it at a time. If empty, nothing is saved. Failures to save go to `log`.
   std::string dir = {};
+  /// Allows a `bind` beyond loopback without `keys`. Any host that reaches the member can then
+  /// join, read and write its store, and run its queries.
+  bool insecure = false;
 };
 
 /// Options for Memberlist::join().
@@ -341,7 +344,8 @@ class GINNEL_EXPORT Memberlist {
   Future<Result<void, Error>> publish(std::span<const std::byte> data);
   /// Overload for text.
   Future<Result<void, Error>> publish(const TextValue auto& text) { return publish(to_data(text)); }
-  /// Returns the cluster-wide value, or nullopt if none was published.
+  /// Returns the cluster-wide value, or nullopt if there is none yet. To tell an unpublished value
+  /// from one that has not arrived, use metadata().read().
   std::optional<Data> read() const;
   /// Stops acknowledging probes and refuting suspicions, so that other members soon mark this one
   /// as failed. It still receives and forwards gossip. start() reverses this.

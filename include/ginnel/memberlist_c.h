@@ -103,6 +103,7 @@ typedef struct ginnel_memberlist_options {
   ginnel_log_fn log;               /**< Receives the log. */
   void* user;                      /**< Passed to the hooks and to `log`. */
   const char* dir;                 /**< Where to save the metadata store. Default: nowhere. */
+  int insecure;                    /**< Nonzero to allow a `bind` beyond loopback without keys. */
 } ginnel_memberlist_options;
 
 /** Opens the sockets and starts the member. */

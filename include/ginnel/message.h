@@ -32,7 +32,7 @@ class [[nodiscard]] Delivery {
   class Batch {
    public:
     /// Records the outcome of one deferred message.
-    virtual void settle(std::uint32_t index, Outcome outcome) = 0;
+    virtual void settle(std::uint32_t index, Outcome outcome, std::string_view reason) = 0;
 
    protected:
     ~Batch() = default;
@@ -55,11 +55,11 @@ class [[nodiscard]] Delivery {
 
   /// Acknowledges the message. After any of these calls, later ones do nothing.
   void complete() { settle(Outcome::kCompleted); }
-  /// Acts as if the handler had thrown an exception.
-  void fail() { settle(Outcome::kFailed); }
-  /// Refuses the message permanently, which makes a durable one a dead letter (see outbox.h).
-  /// An acknowledged send fails with kReplyFailed.
-  void reject() { settle(Outcome::kRejected); }
+  /// Acts as if the handler had thrown an exception. The sender's error, which is kReplyFailed,
+  /// gets the first 255 bytes of `reason`, as it gets those of an exception's what().
+  void fail(std::string_view reason = {}) { settle(Outcome::kFailed, reason); }
+  /// Like fail(), but permanently, which makes a durable message a dead letter (see outbox.h).
+  void reject(std::string_view reason = {}) { settle(Outcome::kRejected, reason); }
   /// Returns the message unprocessed. To leave it for the channel's next subscriber, cancel the
   /// subscription first and decline all later messages of that sender too. Otherwise the sender is
   /// told that it was not delivered, and that those which arrived with it may not have been.
@@ -68,8 +68,8 @@ class [[nodiscard]] Delivery {
   void abort() { settle(Outcome::kAborted); }
 
  private:
-  void settle(Outcome outcome) {
-    if (const auto batch = std::exchange(batch_, nullptr)) batch->settle(index_, outcome);
+  void settle(Outcome outcome, std::string_view reason = {}) {
+    if (const auto batch = std::exchange(batch_, nullptr)) batch->settle(index_, outcome, reason);
   }
   std::shared_ptr<Batch> batch_;
   std::uint32_t index_ = 0;
@@ -130,7 +130,7 @@ class GINNEL_EXPORT Message {
   /// that crashed their program; see outbox.h. It is 1 for other messages.
   std::uint32_t delivery_count() const { return delivery_count_; }
   /// Short for defer().reject().
-  void reject() const { defer().reject(); }
+  void reject(std::string_view reason = {}) const { defer().reject(reason); }
   /// Postpones the acknowledgment until Delivery::complete(). Meanwhile, later messages are
   /// delivered, but this one occupies its sender's window, and Node::close() waits for it. A
   /// durable one also occupies a slot; see SubscribeOptions::concurrency. Call it
@@ -278,7 +278,7 @@ struct Undelivered {
   /// How far delivery progressed.
   enum class Outcome {
     kNotSent,  ///< No application has received the message, and none will.
-    kUnknown,  ///< The message may have arrived, or may still arrive.
+    kUnknown,  ///< The message may have arrived, or may still arrive, or its handler has failed.
   };
   Outcome outcome = Outcome::kNotSent;  ///< Whether it may have arrived.
   Id peer;                              ///< Nil if the name did not resolve.

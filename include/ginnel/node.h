@@ -15,7 +15,7 @@
 /// time on the node's handler thread, in order within each channel. The protocol runs on a separate
 /// I/O thread, so a slow handler only applies backpressure to senders. A handler may block, even on
 /// a request, unless the reply depends on another handler of the same node. If a handler throws,
-/// its request or acknowledged message fails with kReplyFailed, and the exception is logged.
+/// its request or message fails with kReplyFailed, and the exception is logged.
 /// Calls that wait return a Future (see future.h). Calls on a moved-from Node fail with kClosed or
 /// return empty results.
 ///
@@ -271,8 +271,8 @@ class GINNEL_EXPORT Node {
   /// The message occupies the window until a handler at the peer has returned from it. Otherwise it
   /// is reported to on_undelivered() and flush(): the access rules deny it, the name stays unknown
   /// for network.resolve_timeout (10 s), the peer crashes or is revoked, or it is unreachable or
-  /// has no subscriber for network.retain (30 s). An orderly restart within that time loses
-  /// nothing.
+  /// has no consumer for network.retain (30 s), or its handler fails. An orderly restart within
+  /// that time loses nothing.
   ///
   /// Errors: kWouldBlock, kTimeout, kTooLarge (over 16 MiB), kUsage (invalid peer, channel or
   /// headers), kClosed. A failed call has no effect.
@@ -283,7 +283,7 @@ class GINNEL_EXPORT Node {
                            const SendOptions& options = {});
 
   /// Like send(), to each subscriber. The slowest one sets the rate. The message is not
-  /// retained for later subscribers. If there are none, on_undelivered() and flush() report
+  /// retained for later subscribers. If none is a consumer, on_undelivered() and flush() report
   /// kNoSubscriber, or kDenied if the access rules exclude all of them. While the node cannot know
   /// them, the message waits for up to network.retain and is then reported with kHubUnreachable.
   ///
@@ -297,8 +297,7 @@ class GINNEL_EXPORT Node {
                               const SendOptions& options = {});
 
   /// Waits until the receiving applications have handled all messages queued so far, and the
-  /// replies have been sent. A handler that fails has still handled its message; use send_acked()
-  /// to learn of that. Also waits until the data written to streams, and their finish(), is
+  /// replies have been sent. Also waits until the data written to streams, and their finish(), is
   /// acknowledged by the readers' nodes. If a reader then leaves it unread, a later flush() fails.
   ///
   /// Inside a handler, it times out if the receiver is waiting for a handler of this node.
@@ -423,18 +422,15 @@ class GINNEL_EXPORT Node {
   /// while the returned Subscription is alive. Subscription::status() reports a failure to
   /// subscribe.
   ///
-  /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Senders
-  /// take turns. Messages that a canceled subscription has not handled go to the next one.
+  /// A `channel` that ends in `*`, such as `tele.*`, matches all channels with that prefix. Other
+  /// wildcards fail with kUsage. Senders take turns. Messages that a canceled subscription has not
+  /// handled go to the next one.
   Subscription on_message(std::string_view channel, std::function<void(const Message&)> handler,
                           const SubscribeOptions& options = {});
-  /// Like on_message(), but only looks. An observer is never chosen by kAnyResponder and never
-  /// acknowledges a durable message. Beside a *consumer*, which is an on_message() handler on the
-  /// same node, it gets copies, and misses some if it is slow. It shares the handler thread, so a
-  /// slow one also delays the other handlers of its program.
-  ///
-  /// Publishers do not wait for it. Alone, it confirms ordinary messages to this node, unless a
-  /// consumer has left within network.retain. The node keeps up to 8 MiB of them in memory for that
-  /// long, for a consumer that subscribes later. That one's failures are not reported.
+  /// Like on_message(), but only looks. An observer gets copies, and misses some if it is slow. It
+  /// confirms nothing: without a *consumer*, which is an on_message() handler, the sender gets
+  /// kNoSubscriber. It shares the handler thread, so a slow one delays its program's other
+  /// handlers.
   Subscription observe(std::string_view channel, std::function<void(const Message&)> handler);
   /// Like on_message(), observe() or on_request(), but the application takes what has arrived from
   /// an Inbox.

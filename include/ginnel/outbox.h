@@ -11,7 +11,8 @@
 /// fails, that message is retried with backoff, and later ones wait unless it was deferred.
 ///
 /// A message becomes a *dead letter* if the handler calls Message::reject(), or after
-/// OutboxOptions::max_deliveries. A delivery counts if the handler fails, exceeds
+/// OutboxOptions::max_deliveries, which by default limits only the jobs for `@any`. A delivery
+/// counts if the handler fails, exceeds
 /// SubscribeOptions::max_running_time or crashes its program, but not if the message never reaches
 /// it. The count is a lower bound: in particular, the first crash can go uncounted while more than
 /// 16 messages are in flight.
@@ -48,7 +49,7 @@ struct DeadLetter {
   std::string channel;               ///< Channel name.
   std::vector<std::byte> data;       ///< Payload.
   std::uint32_t delivery_count = 0;  ///< See Message::delivery_count().
-  std::string reason;                ///< How the last delivery ended, as "E_CODE: text".
+  std::string reason;                ///< As "E_CODE: text", with the handler's own error.
   Headers headers = {};              ///< As given by the sender.
 };
 
@@ -62,10 +63,11 @@ struct OutboxOptions {
   /// message is deleted after the handler has returned, and is reported again after an exception or
   /// a crash. Without a handler, no message expires.
   std::function<void(const Expired&)> on_expired = {};
-  /// The deliveries after which a message becomes a dead letter; at least 1. The delay between them
-  /// doubles from 0.1 s to 30 s, so the default takes about six minutes. A hang counts only after
-  /// a max_running_time, and a crash counts for every message whose handler was running.
-  std::uint32_t max_deliveries = 20;
+  /// The deliveries after which a message becomes a dead letter. Default: no limit for a named
+  /// peer, and 20 for `@any`. The delay between them doubles from 0.1 s to 30 s, so 20 take about
+  /// six minutes. A hang counts only after a max_running_time, and a crash counts for every message
+  /// whose handler was running.
+  std::uint32_t max_deliveries = 0;
 };
 
 /// Options for Outbox::send().
@@ -128,11 +130,17 @@ class GINNEL_EXPORT Outbox {
   /// Waits until each message sent so far, even by an earlier process, has been acknowledged, has
   /// been reported to OutboxOptions::on_expired, or is a dead letter.
   ///
-  /// Errors: kTimeout (the messages stay stored; the text has the latest failure), kFile, kClosed.
+  /// Errors: kReplyFailed (a message has become a dead letter since the previous flush), kTimeout
+  /// (the messages stay stored; the text has the latest failure), kFile, kClosed.
   Future<Result<void, Error>> flush(std::chrono::nanoseconds timeout);
   /// Returns the number of stored messages, without the dead letters. After close(), returns the
   /// number left in the file.
   std::size_t pending() const;
+  /// Returns how long the oldest of the pending() messages has been stored, or zero. Monitor this
+  /// to notice a receiver that keeps failing.
+  std::chrono::milliseconds oldest_age() const;
+  /// Returns the latest failure to deliver a message, unless the outbox has been empty since.
+  std::optional<Error> last_error() const;
   /// Commits pending calls and releases the file, even if it is canceled. Does not wait for
   /// delivery, which resumes when the file is opened again. Like Subscription::cancel(), it blocks
   /// while the expiry handler is running.

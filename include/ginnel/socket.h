@@ -5,6 +5,7 @@
 ///   auto web = node.listen(80).value();
 ///   const int connection = ::accept(web.socket.fd(), nullptr, nullptr);
 ///   if (auto caller = node.whois(connection)) std::puts(caller->name.c_str());
+///   const std::size_t size = ginnel::receive(connection, buffer).value();
 ///
 ///   auto socket = other.dial("web", 80, 10s).get().value();
 /// @endcode
@@ -15,9 +16,9 @@
 /// socket.
 ///
 /// A truncated connection ends with ECONNRESET on a socket from Node::dial(). The others are Unix
-/// sockets, which cannot be reset: they reach the end of file, and writes fail. A server can tell
-/// the difference, because Node::whois() of the socket then fails, but a client of Node::forward()
-/// cannot. A connection is also reset after an hour without data once one direction has ended.
+/// sockets, which cannot be reset: they reach the end of file, and writes fail. A server therefore
+/// reads with ginnel::receive(), and a client of Node::forward() needs a protocol with framing.
+/// A connection is also reset after an hour without data once one direction has ended.
 ///
 /// The remote address of an accepted socket is a path that ends in `/ADDRESS-NUMBER`, with the
 /// caller's overlay IPv4 address and a serial number. `ADDRESS-` is omitted if it is unknown.
@@ -38,10 +39,13 @@
 
 #include <chrono>
 #include <map>
+#include <span>
 #include <string>
 #include <utility>
 
 namespace ginnel {
+
+class Node;
 
 /// Owns the descriptor of a socket, which is initially blocking and close-on-exec.
 class GINNEL_EXPORT Socket {
@@ -107,5 +111,13 @@ struct PeerIdentity {
 /// Errors: kUnknownPeer (the connection is not from a peer, or was truncated), kUnreachable (the
 /// node did not answer, or there is no descriptor to ask it), kUsage (on Windows).
 GINNEL_EXPORT Result<PeerIdentity, Error> whois(int accepted_socket);
+
+/// Reads from an accepted socket like recv(), but returns 0 only if the peer has finished sending.
+/// At the end of the data it calls whois(), or that of `node` if there is one.
+///
+/// Errors: kUnreachable (the connection was cut, or has failed), kWouldBlock (a non-blocking socket
+/// has no data), kUsage (`buffer` is empty, or on Windows).
+GINNEL_EXPORT Result<std::size_t, Error> receive(int accepted_socket, std::span<std::byte> buffer,
+                                                 Node* node = nullptr);
 
 }  // namespace ginnel

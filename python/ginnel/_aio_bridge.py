@@ -214,7 +214,7 @@ class Receiver(Generic[T]):
         self._in_with_block = True
         return self
 
-    def __exit__(self, exc_type: object, *_: object) -> None:
+    def __exit__(self, exc_type: object, error: object = None, *_: object) -> None:
         self.cancel()
 
     def __aiter__(self) -> AsyncIterator[T]:
@@ -395,9 +395,9 @@ class MessageReceiver(InboxReceiver[Message]):
         if not self._is_iterating:
             self._inbox.fail()
 
-    def __exit__(self, exc_type: object, *_: object) -> None:
-        if exc_type is None and not self._is_iterating:
-            self._inbox.settle()
+    def __exit__(self, exc_type: object, error: object = None, *_: object) -> None:
+        if (error is None or isinstance(error, Exception)) and not self._is_iterating:
+            self._inbox.settle(error)
         elif exc_type is asyncio.CancelledError and not self._is_iterating:
             self._inbox.aborted = True
         self.cancel()
@@ -414,8 +414,9 @@ class MessageReceiver(InboxReceiver[Message]):
         super()._end_iteration()
 
     async def __anext__(self) -> Message:
-        if not self._canceled and time.monotonic() < self._turn_end:
+        if not self._canceled and time.monotonic() < self._turn_end and not self._inbox.is_rejected:
             for message in self._inbox.messages:
+                self._inbox.current = message
                 return message
         self._inbox.settle()
         self._reader = asyncio.current_task()
@@ -423,7 +424,8 @@ class MessageReceiver(InboxReceiver[Message]):
         while not self._canceled:
             if self._inbox.take_batch():
                 self._turn_end = time.monotonic() + TURN_SECONDS
-                return next(self._inbox.messages)
+                self._inbox.current = message = next(self._inbox.messages)
+                return message
             await self._wait()
         raise StopAsyncIteration
 
@@ -436,7 +438,7 @@ class MessageReceiver(InboxReceiver[Message]):
             except (Exception, asyncio.CancelledError) as error:
                 if is_own_cancellation(error):
                     raise
-                self._inbox.fail()
+                self._inbox.settle(error)
                 report(error)
 
 

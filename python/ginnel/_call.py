@@ -97,7 +97,10 @@ class GinnelError(Exception):
     - `remedy`: the stable name of that fix if a program can act on it, such as `"diagnose_peer"`; otherwise empty.
     - `remedy_arguments`: the remedy's arguments, such as the peer's name.
     - `application_code`: with `Code.REPLY_FAILED`, the code of the responder's `ApplicationError`, or else 0.
+    - `undelivered`: from `Node.close()`, the number of messages that were lost.
     """
+
+    undelivered = 0
 
     def __new__(cls, code: Code, *_: Any, **__: Any) -> GinnelError:
         """Chooses the subclass by the code, as `OSError` does."""

@@ -8,9 +8,9 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (CFunction, Data, LogHandler, StrPath, c_callback, c_string, check, collect, copy_data,
-                    create_handle, decode, from_string_array, log_callback, milliseconds, new_struct, reject_async,
-                    retired_callbacks, timeout_options, to_bytes, to_string_array)
+from ._call import (CFunction, Code, Data, GinnelError, LogHandler, StrPath, c_callback, c_string, check, collect,
+                    copy_data, create_handle, decode, from_string_array, log_callback, milliseconds, new_struct,
+                    reject_async, retired_callbacks, timeout_options, to_bytes, to_string_array)
 from ._future import Future, blocking, start, to_none
 from ._handle import Subscription, SubscriptionOwner
 from ._message import Request
@@ -113,7 +113,7 @@ class Memberlist(SubscriptionOwner):
                  receive_buffer_bytes: int = 0, verify_incoming: bool = True, verify_outgoing: bool = True,
                  compress: bool = True, require_node_names: bool = False,
                  delegate_protocol: tuple[int, int, int] = (0, 0, 0), delegate: Delegate | None = None,
-                 log: LogHandler | None = None, dir: StrPath | None = None) -> None:
+                 log: LogHandler | None = None, dir: StrPath | None = None, insecure: bool = False) -> None:
         super().__init__()
         raw_meta, raw_keys = to_bytes(meta), [to_bytes(key) for key in keys]
         settings = [_to_tuning(*setting) for setting in (tuning or {}).items()]
@@ -125,7 +125,7 @@ class Memberlist(SubscriptionOwner):
             receive_buffer_bytes=receive_buffer_bytes, accept_plaintext=not verify_incoming,
             send_plaintext=not verify_outgoing, no_compression=not compress, require_node_names=require_node_names,
             delegate_protocol=delegate_protocol, delegate=c.pointer(_to_hooks(delegate or Delegate())),
-            log=log_callback(log), dir=c_string(dir))
+            log=log_callback(log), dir=c_string(dir), insecure=insecure)
         self._handle: int = create_handle(lib.ginnel_memberlist_create, self._options)
         _running.add(self)
 
@@ -254,8 +254,13 @@ class Memberlist(SubscriptionOwner):
         return start(self.metadata.publish, data)
 
     def read(self) -> bytes | None:
-        """Returns the cluster-wide value, or None."""
-        value = self.metadata.read()
+        """Returns the cluster-wide value, or None if there is none yet. `metadata.read()` tells whether it may exist."""
+        try:
+            value = self.metadata.read()
+        except GinnelError as error:
+            if error.code != Code.UNAVAILABLE:
+                raise
+            return None
         return value.data if value else None
 
 

@@ -33,7 +33,7 @@ class Message:
       that crashed their program. 1 for other messages.
     """
 
-    __slots__ = ("from_id", "from_name", "channel", "data", "id", "_headers", "_is_rejected")  # the last two may be unset
+    __slots__ = ("from_id", "from_name", "channel", "data", "id", "_headers", "_rejection")  # the last two may be unset
     delivery_count = 1
 
     def __init__(self, from_id: str, from_name: str, channel: str, data: bytes, id: str = "") -> None:
@@ -68,9 +68,9 @@ class Message:
         """`data` decoded as UTF-8, with invalid bytes replaced."""
         return self.data.decode("utf-8", "replace")
 
-    def reject(self) -> None:
-        """Refuses the message when its handler ends: an acknowledged send fails, and a durable one is a dead letter."""
-        self._is_rejected = True
+    def reject(self, reason: str = "") -> None:
+        """Refuses the message when its handler ends. Its sender gets `reason`, and a durable one is a dead letter."""
+        self._rejection = reason
 
 
 def to_reply(result: Any) -> Message:
@@ -141,7 +141,7 @@ class Request(Message):
             check(lib.ginnel_reject, self._handle, int(Code(reason)))
         self._is_answered = True
 
-    def reject(self) -> None:
+    def reject(self, reason: str = "") -> None:
         """Not for requests; see `fail()`."""
         raise ValueError("use fail() to reject a request")
 
@@ -206,6 +206,12 @@ class ReplyQueue:
         return True
 
 
+def _to_reason(cause: str | BaseException | None) -> bytes | None:
+    if isinstance(cause, BaseException):
+        cause = "".join(traceback.format_exception_only(type(cause), cause)).strip()
+    return cause.replace("\0", "").encode(errors="replace") if cause else None
+
+
 class Delivery:
     """A message that is acknowledged when its `with` block ends. If that is interrupted, the outcome is unknown."""
 
@@ -216,12 +222,14 @@ class Delivery:
     def __enter__(self) -> Message:
         return self._message
 
-    def __exit__(self, exc_type: type[BaseException] | None, *_: object) -> None:
-        if hasattr(self._message, "_is_rejected"):
-            lib.ginnel_delivery_reject(self._handle)
+    def __exit__(self, exc_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
+        if hasattr(self._message, "_rejection"):
+            lib.ginnel_delivery_fail(self._handle, True, _to_reason(self._message._rejection))
         elif exc_type is None:
             lib.ginnel_delivery_complete(self._handle)
-        elif not issubclass(exc_type, Exception):
+        elif issubclass(exc_type, Exception):
+            lib.ginnel_delivery_fail(self._handle, False, _to_reason(error))
+        else:
             lib.ginnel_delivery_abort(self._handle)
         handle, self._handle = self._handle, None
         lib.ginnel_delivery_free(handle)
@@ -262,8 +270,8 @@ class Inbox(Subscription):
         self._count = 0  # of the current batch; 0 once it is settled
         self._unseen: Iterator[int] = iter(())  # the end offsets of `messages`
         self.messages: Iterator[Message] = iter(())  # the rest of the current batch
-        self._single: Message | None = None  # the current batch, if it is one message
-        self.failed = False  # whether the current message could not be processed
+        self.current: Message | None = None  # the last one that was read from `messages`
+        self._wants_ack = False
         self.aborted = False  # whether its processing was interrupted, so that the outcome is unknown
         self.is_read_during_close = False
         self.owner: object = None  # kept alive by the node
@@ -286,11 +294,10 @@ class Inbox(Subscription):
         batch = view[0]
         sender, name, channel, id = decode(batch.from_), decode(batch.from_name), decode(batch.channel), decode(batch.id)
         data, ends = copy_data(batch), batch.ends[:batch.count]
-        self._unseen, self._count, self.failed, self.aborted = iter(ends), len(ends), False, False
+        self._unseen, self._count, self._wants_ack, self.aborted = iter(ends), len(ends), batch.wants_ack, False
         single = (DurableMessage if id else Message)(sender, name, channel, data, id) if len(ends) == 1 else None
         if isinstance(single, DurableMessage):
             single.delivery_count = batch.delivery_count
-        self._single = single
         self.messages = (single or Message(sender, name, channel, data[start:end])
                          for start, end in zip([0] + ends, self._unseen))
         if batch.headers:
@@ -304,19 +311,26 @@ class Inbox(Subscription):
         self._count = 0
         return Delivery(next(self.messages), lib.ginnel_inbox_defer(self._allocation))
 
-    def settle(self) -> None:
-        """Confirms what has been read from `messages`, and puts the rest back."""
+    @property
+    def is_rejected(self) -> bool:
+        """If so, settle() must precede the next message."""
+        return hasattr(self.current, "_rejection")
+
+    def settle(self, error: BaseException | None = None, *, failed: bool = False) -> None:
+        """Confirms what has been read from `messages`, and puts the rest back. A failure applies to `current`."""
         count, self._count = self._count, 0
+        message, self.current = self.current, None
         if count:
-            outcome = _native.INBOX_ABORTED if self.aborted else self.failed
-            if hasattr(self._single, "_is_rejected"):
+            rejection = getattr(message, "_rejection", None)
+            outcome = _native.INBOX_ABORTED if self.aborted else failed or error is not None
+            if rejection is not None:
                 outcome = _native.INBOX_REJECTED
-            lib.ginnel_inbox_settle(self._allocation, count - len(list(self._unseen)), outcome)
+            lib.ginnel_inbox_settle_with_reason(self._allocation, count - len(list(self._unseen)), outcome,
+                                                _to_reason(rejection or error))
 
     def fail(self) -> None:
-        """Like settle(), when the processing of the current message has not finished."""
-        self.failed = True
-        self.settle()
+        """Like settle(), when the reader has left. That is how a loop ends, so only an acknowledged message fails."""
+        self.settle(failed=self._wants_ack)
 
     def abandon(self) -> None:
         self.cancel()
@@ -348,14 +362,15 @@ class MessageSubscription(Inbox):
         handler, clock = self._handler, time.monotonic
         deadline = clock() + TURN_SECONDS
         while self.take_batch():
-            for message in self.messages:
+            for self.current in self.messages:
                 try:
-                    if (result := handler(message)) is not None:
+                    if (result := handler(self.current)) is not None:
                         reject_async(result)
-                except BaseException:
-                    self.failed = True
+                except BaseException as error:
+                    self.settle(error)
                     traceback.print_exc()
-                if not self._handle or clock() > deadline:
+                    return True
+                if not self._handle or clock() > deadline or hasattr(self.current, "_rejection"):
                     self.settle()
                     return True
             self.settle()

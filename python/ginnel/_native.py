@@ -187,7 +187,7 @@ class Batch(c.Structure):
     _fields_ = [("size", S), ("from_", c.c_char_p), ("from_name", c.c_char_p), ("data", P), ("data_size", S),
                 ("ends", c.POINTER(c.c_uint32)), ("count", S), ("channel", c.c_char_p), ("id", c.c_char_p),
                 ("delivery_count", c.c_uint32),
-                ("headers", c.POINTER(Strings))]
+                ("headers", c.POINTER(Strings)), ("wants_ack", c.c_int)]
 
 
 class Result(c.Structure):
@@ -287,7 +287,8 @@ class MemberlistOptions(c.Structure):
                 ("tuning", c.POINTER(Tuning)), ("tuning_count", S), ("receive_buffer_bytes", S),
                 ("accept_plaintext", c.c_int), ("send_plaintext", c.c_int), ("no_compression", c.c_int),
                 ("require_node_names", c.c_int), ("delegate_protocol", c.c_uint8 * 3),
-                ("delegate", c.POINTER(Delegate)), ("log", LogFn), ("user", P), ("dir", c.c_char_p)]
+                ("delegate", c.POINTER(Delegate)), ("log", LogFn), ("user", P), ("dir", c.c_char_p),
+                ("insecure", c.c_int)]
 
 
 E, T = c.POINTER(Error), c.c_char_p
@@ -313,6 +314,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_defer": (P, [c.POINTER(Message)]),
     "ginnel_delivery_complete": (None, [P]),
     "ginnel_delivery_reject": (None, [P]),
+    "ginnel_delivery_fail": (None, [P, c.c_int, T]),
     "ginnel_delivery_decline": (None, [P]),
     "ginnel_delivery_abort": (None, [P]),
     "ginnel_delivery_free": (None, [P]),
@@ -345,6 +347,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_stream_free": (None, [P]),
     "ginnel_listen": (P, [P, c.c_uint16, c.POINTER(c.c_int), P, E]),
     "ginnel_whois": (c.c_int, [P, c.c_int, IdentityFn, P, E]),
+    "ginnel_receive": (c.c_int, [P, c.c_int, P, S, c.POINTER(S), E]),
     "ginnel_whois_address": (c.c_int, [P, T, IdentityFn, P, E]),
     "ginnel_dial": (P, [P, T, c.c_uint16, I64]),
     "ginnel_forward": (P, [P, T, c.c_uint16, c.POINTER(ForwardOptions), P, E]),
@@ -413,6 +416,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_inbox_open_observer": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take": (c.POINTER(Batch), [P]),
     "ginnel_inbox_settle": (None, [P, S, c.c_int]),
+    "ginnel_inbox_settle_with_reason": (None, [P, S, c.c_int, T]),
     "ginnel_inbox_defer": (P, [P]),
     "ginnel_inbox_open_requests": (P, [P, T, InboxFn, P, E]),
     "ginnel_inbox_take_request": (P, [P]),
@@ -434,6 +438,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "ginnel_outbox_remove_dead_letter": (P, [P, T]),
     "ginnel_outbox_flush": (P, [P, I64]),
     "ginnel_outbox_pending": (S, [P]),
+    "ginnel_outbox_oldest_age_ms": (c.c_int64, [P]),
+    "ginnel_outbox_last_error": (c.c_int, [P, E]),
     "ginnel_outbox_close": (P, [P]),
     "ginnel_outbox_free": (None, [P]),
     "ginnel_expired_free": (None, [c.POINTER(Expired), c.c_int]),

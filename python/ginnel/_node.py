@@ -39,7 +39,7 @@ def _close_all() -> None:
     """Closes all nodes at interpreter exit, which stops their handlers and notifies their peers."""
     ThreadFuture.end_all()
     for node in list(_open_nodes):
-        node.__exit__()
+        _warn_undelivered(node._close(None).result())
         node._mark_closed()  # in case another close() is still running
 
 
@@ -147,22 +147,28 @@ class Node(NodeHandle):
 
     @classmethod
     def _adopt(cls, call: int, external: bool, linger: float, log: object = None) -> Future[Node]:
-        return ThreadFuture(call, lambda result: cls(result.node, external, linger, log), lambda node: node.close(0))
+        return ThreadFuture(call, lambda result: cls(result.node, external, linger, log), lambda node: node._close(0).result())
 
     @blocking
     def close(self, linger: float | None = None) -> Future[int]:
-        """Closes the node, and returns the number of messages that were not delivered.
+        """Closes the node, and returns 0. Fails with `Code.UNREACHABLE` if messages were not delivered.
+
+        Their number is in the error's `undelivered`, and excludes those that `flush()` has reported. The node is closed
+        either way. A `with` block that ends with another exception only issues a `RuntimeWarning`.
 
         Waits up to `linger` (default: as given to `join()`) for sent messages to be handled, for received ones,
         unanswered requests and accepted streams.
         Reports unconfirmed messages to `on_undelivered()`, and takes up to 3 seconds
-        to notify the other nodes. Inside a handler, returns 0 immediately and closes in the background. If the
-        count cannot be returned, as at the end of a `with` block, a nonzero count causes a `RuntimeWarning`.
+        to notify the other nodes. Inside a handler, returns 0 immediately and closes in the background.
 
         Handlers get half of the time for the messages already received. The others go to the node's next
         subscriber or back to their senders, and a `RuntimeWarning` gives their number. Canceling the call, as
         Ctrl-C does, ends the linger time.
         """
+        return self._close(linger, _check_delivered)
+
+    def _close(self, linger: float | None, convert: Callable[[int], int] = int) -> Future[int]:
+        """`convert` gets the number of undelivered messages."""
         handle = self._handle
         if not handle:
             return _nothing_undelivered()
@@ -172,28 +178,28 @@ class Node(NodeHandle):
             elif isinstance(subscription, ConcurrentSubscription):
                 subscription.abort_own_delivery()
         if not lib.ginnel_in_callback(handle):
-            return self._shut_down(handle, linger)
+            return self._shut_down(handle, linger, convert)
         self._mark_closed(in_background=not self._external)
         if self._external:
             self._free()  # deferred by poll() until the handler returns
         else:
-            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger).result()),
+            threading.Thread(target=lambda: _warn_undelivered(self._shut_down(handle, linger, int).result()),
                              daemon=False).start()
         return _nothing_undelivered()
 
-    def _shut_down(self, handle: int | None, linger: float | None) -> Future[int]:
+    def _shut_down(self, handle: int | None, linger: float | None, convert: Callable[[int], int]) -> Future[int]:
         def finish(result: Any) -> int:
             if result.error:
                 return 0  # another call is closing the node, and still needs the handlers
             self._mark_closed()
             if result.unhandled:
                 warnings.warn(f"the node was closed with {result.unhandled} unhandled messages", RuntimeWarning)
-            return result.count
+            return convert(result.count)
 
         linger = self._linger if linger is None else linger
         linger_ms = milliseconds(linger)
         call = lib.ginnel_shutdown(handle, new_struct(_native.ShutdownOptions, linger_ms=linger_ms, no_linger=linger_ms == 0))
-        return ThreadFuture(call, finish, _warn_undelivered, tolerate=lambda _: True, linger=linger)
+        return _CloseFuture(call, finish, _warn_undelivered, tolerate=lambda _: True, linger=linger)
 
     def _mark_closed(self, in_background: bool = False) -> None:
         self._handle = None
@@ -210,8 +216,11 @@ class Node(NodeHandle):
     def __enter__(self) -> Node:
         return self
 
-    def __exit__(self, *_: object) -> None:
-        _warn_undelivered(self.close())
+    def __exit__(self, exc_type: object = None, *_: object) -> None:
+        if exc_type is None:
+            self.close()
+        else:
+            _warn_undelivered(self._close(None).result())
 
     def __del__(self) -> None:
         if lib is not None and self._allocation:
@@ -281,7 +290,7 @@ class Node(NodeHandle):
     def publish(self, channel: str, data: Data, timeout: float | None = 0, *, headers: Headers | None = None) -> None:
         """Like `send()`, to each subscriber.
 
-        `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if there are none, `Code.DENIED` if the access
+        `on_undelivered()` and `flush()` report `Code.NO_SUBSCRIBER` if none is a consumer, `Code.DENIED` if the access
         rules exclude all of them, and `Code.HUB_UNREACHABLE` if the node cannot learn them within `network.retain`.
         """
         raw = data if type(data) is bytes else to_bytes(data)
@@ -383,7 +392,7 @@ class Node(NodeHandle):
 
     def on_message(self, channel: str, handler: Handler[Message], *, concurrency: int = 1,
                    max_running_time: float | None = None) -> Subscription:
-        """Calls `handler(Message)` for each message on `channel`. If it raises, an acknowledged send fails.
+        """Calls `handler(Message)` for each message on `channel`. If it raises, the sender gets the error.
 
         Senders take turns. Messages that a canceled subscription has not seen go to the next one.
 
@@ -404,7 +413,7 @@ class Node(NodeHandle):
     def observe(self, channel: str, handler: Handler[Message]) -> Subscription:
         """Like `on_message()`, but takes nothing from the handlers that consume the channel.
 
-        An observer is never chosen by `"@any"`, and never acknowledges a durable message. It shares the handler thread,
+        An observer is never chosen by `"@any"`, and never confirms a message to its sender. It shares the handler thread,
         so a slow one delays the other handlers of its program.
         """
         return MessageSubscription(self, lib.ginnel_inbox_open_observer, channel, handler)
@@ -466,7 +475,8 @@ class Node(NodeHandle):
         - `max_bytes`: the capacity. Defaults to 256 MiB.
         - `on_expired`: a handler for each `Expired` message, which may run before this call returns. The message
           is deleted once it has returned, and reported again if it raises. Without it, no message expires.
-        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to 20.
+        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to no limit,
+          but 20 for `"@any"`.
 
         Starts a thread for disk I/O, even with `external=True`. Fails with `Code.ALREADY_RUNNING` if the file is
         open elsewhere, and with `Code.FILE` if it is corrupt.
@@ -549,6 +559,20 @@ def version() -> str:
 
 def _loop(external: bool) -> int:
     return _native.LOOP_EXTERNAL if external else _native.LOOP_MANAGED
+
+
+class _CloseFuture(ThreadFuture[int]):
+    def _discard(self, outcome: int | GinnelError) -> None:
+        super()._discard(getattr(outcome, "undelivered", outcome))
+
+
+def _check_delivered(count: int) -> int:
+    if not count:
+        return 0
+    error = GinnelError(Code.UNREACHABLE, "E_UNREACHABLE", f"the node was closed with {count} undelivered messages",
+                        "call flush() first to learn the cause, or send through an outbox")
+    error.undelivered = count
+    raise error
 
 
 def _warn_undelivered(count: int) -> None:

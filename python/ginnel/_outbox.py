@@ -5,7 +5,7 @@ import ctypes as c
 from typing import Any, NamedTuple
 
 from . import _native
-from ._call import (Data, GinnelError, Handler, Headers, StrPath, c_callback, c_string, copy_data, decode,
+from ._call import (Data, GinnelError, Handler, Headers, StrPath, c_callback, c_string, check, copy_data, decode,
                     from_header_array, milliseconds, new_struct, reject_async, retired_callbacks, to_bytes, with_headers)
 from ._future import Future, ThreadFuture, blocking, to_list, to_none, to_text
 from ._handle import NodeHandle
@@ -33,7 +33,7 @@ class DeadLetter(NamedTuple):
 
     - `id`, `peer`, `channel`, `data`, `headers`: as in `Expired`.
     - `delivery_count`: how often a handler had it.
-    - `reason`: how the last delivery ended.
+    - `reason`: how the last delivery ended, with the handler's own error.
     """
 
     id: str
@@ -134,7 +134,8 @@ class Outbox:
     def flush(self, timeout: float | None = None) -> Future[None]:
         """Waits until each message sent so far is acknowledged, reported as expired or a dead letter.
 
-        Fails with `Code.TIMEOUT`, whose text has the latest delivery failure. The messages then stay stored.
+        Fails with `Code.REPLY_FAILED` if one has become a dead letter since the previous flush, or with `Code.TIMEOUT`,
+        whose text has the latest delivery failure. The messages then stay stored.
         """
         return Future(lib.ginnel_outbox_flush(self._handle, milliseconds(timeout)), to_none)
 
@@ -142,6 +143,20 @@ class Outbox:
     def pending(self) -> int:
         """The number of stored messages, without the dead letters."""
         return lib.ginnel_outbox_pending(self._handle)
+
+    @property
+    def oldest_age(self) -> float:
+        """The seconds for which the oldest pending message has been stored, or 0. It shows a receiver that keeps failing."""
+        return lib.ginnel_outbox_oldest_age_ms(self._handle) / 1000
+
+    @property
+    def last_error(self) -> GinnelError | None:
+        """The latest failure to deliver a message, unless the outbox has been empty since."""
+        try:
+            check(lib.ginnel_outbox_last_error, self._handle)
+        except GinnelError as error:
+            return error
+        return None
 
     @blocking
     def close(self) -> Future[None]:

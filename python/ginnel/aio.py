@@ -107,7 +107,7 @@ class Node:
         self.metadata = Metadata(node, self._receivers)
 
     async def close(self, linger: float | None = None) -> int:
-        """Closes the node, and returns the number of undelivered messages.
+        """Closes the node, and returns 0. Like `ginnel.Node.close()`, it fails if messages were not delivered.
 
         First drains the node for up to `linger` seconds (default: as given to `join()`). Sent messages are delivered,
         while handlers, and `async for` loops in other tasks, go on with what has arrived. Handlers that are still running
@@ -116,6 +116,9 @@ class Node:
         Draining also waits for accepted streams, so first close those that the calling task holds. Canceling this call
         ends the draining, and the node still closes. Afterward, every `Receiver` has ended and every `Stream` is reset.
         """
+        return _node._check_delivered(await self._close(linger))
+
+    async def _close(self, linger: float | None = None) -> int:
         linger = self._node._linger if linger is None else linger
         inboxes = [receiver for receiver in self._receivers if isinstance(receiver, InboxReceiver)]
         for receiver in list(self._receivers):
@@ -127,7 +130,7 @@ class Node:
         timers = [asyncio.get_running_loop().call_later(linger * 3 / 4, inbox.interrupt)
                   for inbox in inboxes if not inbox._canceled]
         try:
-            undelivered = await thread_completion(start(self._node.close, linger), _node._warn_undelivered)
+            undelivered = await thread_completion(self._node._close(linger), _node._warn_undelivered)
             failures, self._flush_failures = self._flush_failures, []
             return undelivered + len(failures)
         finally:
@@ -144,8 +147,8 @@ class Node:
     async def __aenter__(self) -> Node:
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        _node._warn_undelivered(await self.close())
+    async def __aexit__(self, exc_type: object = None, *_: object) -> None:
+        (_node._warn_undelivered if exc_type else _node._check_delivered)(await self._close())
 
     async def send(self, peer: str, channel: str, data: Data, *, headers: Headers | None = None) -> None:
         """Queues a message of up to 16 MiB, waiting while the send window is full. A canceled call may have queued it.
@@ -224,7 +227,8 @@ class Node:
         - `on_expired`: a handler for each `Expired` message. It runs in a task of its own, for one message at a time, and
           only after this call has returned. The message is deleted once the handler has returned, and reported again if
           it raises. Without a handler, no message expires.
-        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to 20.
+        - `max_deliveries`: the deliveries to a handler after which a message is a `DeadLetter`. Defaults to no limit,
+          but 20 for `"@any"`.
 
         Fails with `Code.ALREADY_RUNNING` if the file is open elsewhere, and with `Code.FILE` if it is corrupt. A canceled
         call ends only once it has released the file.
@@ -266,7 +270,7 @@ class Node:
     def observed(self, channel: str) -> Receiver[Message]:
         """Like `messages()`, but takes nothing from the programs that consume the channel.
 
-        An observer is never chosen by `"@any"`, and never acknowledges a durable message.
+        An observer is never chosen by `"@any"`, and never confirms a message to its sender.
         """
         return MessageReceiver(self._receivers, self._node, channel, lib.ginnel_inbox_open_observer)
 
@@ -672,6 +676,16 @@ class Outbox:
     def pending(self) -> int:
         """The number of stored messages, without the dead letters."""
         return self._raw.pending
+
+    @property
+    def oldest_age(self) -> float:
+        """The seconds for which the oldest pending message has been stored, or 0."""
+        return self._raw.oldest_age
+
+    @property
+    def last_error(self) -> GinnelError | None:
+        """The latest failure to deliver a message, unless the outbox has been empty since."""
+        return self._raw.last_error
 
     async def close(self) -> None:
         """Commits pending sends and releases the file. Delivery resumes when it is opened again.

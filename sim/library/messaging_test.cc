@@ -2,6 +2,8 @@
 #include <ginnel/sim.h>
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include <algorithm>
 #include <list>
 #include <set>
@@ -391,9 +393,8 @@ TEST_F(SimulatedObserver, GetsPublicationsButIsNeverChosen) {
   EXPECT_EQ(consumed_.size(), 11u);
 }
 
-TEST_F(SimulatedObserver, ConfirmsNothingWhileTheConsumerRestarts) {
+TEST_F(SimulatedObserver, LeavesMessagesForALaterConsumer) {
   const auto observer = observe();
-  consume(b_).cancel();
   a_.send("b", "job.a", "1").value();
   auto acked = a_.send_acked({"b"}, "job.a", {}, 1min);
   EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kTimeout);
@@ -406,19 +407,83 @@ TEST_F(SimulatedObserver, ConfirmsNothingWhileTheConsumerRestarts) {
   EXPECT_EQ(observed_, consumed_);
 }
 
-TEST_F(SimulatedObserver, LeavesWhatItHasConfirmedForAConsumer) {
-  Subscription once;
-  once = b_.observe("job.a", [&](const Message&) { once.cancel(); });
-  for (const char* text : {"1", "2", "3"}) a_.send("b", "job.a", text).value();
-  net_.run_for(1s);
+TEST_F(SimulatedObserver, ConfirmsNothing) {
   const auto observer = observe();
-  EXPECT_TRUE(a_.flush(1s).get());
-  EXPECT_EQ(observed_, (Texts{"2", "3"}));
-  net_.run_for(20s);
+  ASSERT_TRUE(b_.wait_visible(10s).get());
+  const auto expect_no_consumer = [](const Error& error) {
+    EXPECT_EQ(error.code, Errc::kNoSubscriber);
+    EXPECT_TRUE(error.hint.contains("--consume")) << error.hint;
+  };
+  a_.send("b", "job.a", "sent").value();
+  expect_no_consumer(a_.flush(1min).get().error());
+  a_.publish("job.a", "published").value();
+  expect_no_consumer(a_.flush(1min).get().error());
+  expect_no_consumer(a_.send_acked({"b"}, "job.a", {}, 5s).get().at(0).error);
+  EXPECT_EQ(observed_, (Texts{"sent", "published", ""}));
   const auto consumer = consume(b_);
   net_.run_for(1s);
-  EXPECT_EQ(consumed_, (Texts{"1", "2", "3"}));
-  EXPECT_EQ(observed_.size(), 2u);
+  EXPECT_EQ(consumed_, Texts{});
+}
+
+TEST_F(SimulatedObserver, OneThatIsCutOffFailsNoPublication) {
+  const auto observer = observe();
+  const auto consumer = consume(a_);
+  ASSERT_TRUE(b_.wait_visible(10s).get());
+  set_links("b", {.loss = 1});
+  a_.publish("job.a", "news").value();
+  EXPECT_TRUE(a_.flush(2min).get());
+}
+
+// Whatever a handler does with each message, and wherever the batches end, the sender learns of
+// exactly those that have failed.
+TEST_F(SimulatedMessaging, EachFailedMessageIsReportedOnce) {
+  std::minstd_rand random(1);
+  std::multiset<std::string> failed, reported;
+  const auto undelivered = a_.on_undelivered([&](const Undelivered& m) {
+    EXPECT_EQ(m.error.code, Errc::kReplyFailed);
+    EXPECT_TRUE(m.error.text.ends_with(": no\\nspace")) << m.error.text;
+    reported.emplace(reinterpret_cast<const char*>(m.data.data()), m.data.size());
+  });
+  Subscription consumer;
+  const auto handle = [&](const Message& m) {
+    const auto choice = random() % 20;
+    if (choice < 2) failed.insert(m.text());
+    if (choice == 0) m.defer().fail("no\nspace");
+    if (choice == 1) m.reject("no\nspace");
+    if (choice == 2) consumer.cancel();
+  };
+  for (int i = 0; i < 500; ++i) {
+    a_.send("b", "job", std::to_string(i)).value();
+    if (random() % 50 == 0) net_.run_for(1ms);
+  }
+  for (int i = 0; i < 200; ++i) {
+    consumer = b_.on_message("job", handle);
+    net_.run_for(50ms);
+    consumer.cancel();
+    net_.run_for(10ms);
+  }
+  EXPECT_EQ(a_.flush(10s).get().error().code, Errc::kReplyFailed);
+  net_.run_for(1s);
+  EXPECT_GT(failed.size(), 20u);
+  EXPECT_EQ(reported, failed);
+}
+
+TEST_F(SimulatedMessaging, AcknowledgedSendGetsTheHandlersError) {
+  const auto consumer = b_.on_message("job", [](const Message& m) { m.defer().fail("locked"); });
+  EXPECT_EQ(a_.send_acked({"b"}, "job", {}, 5s).get().at(0).error.text,
+            "the message handler on b failed: locked");
+}
+
+TEST_F(SimulatedMessaging, ForeignWildcardsAreRefused) {
+  const auto subscribe = [&](const char* pattern) {
+    return b_.on_message(pattern, [](const Message&) {}).status();
+  };
+  for (const char* pattern :
+       {"dev.*.temp", "dev/+/temp", "dev/#", "dev.>", "#", "*.temp", "dev.**"})
+    EXPECT_EQ(subscribe(pattern).error().code, Errc::kUsage) << pattern;
+  EXPECT_TRUE(subscribe("dev/+/temp").error().hint.contains("'dev/*'"));
+  for (const char* pattern : {"*", "dev.*", "dev/t*", "c#", "a+b/c", "#general"})
+    EXPECT_TRUE(subscribe(pattern)) << pattern;
 }
 
 TEST_F(SimulatedObserver, StuckOneDelaysNoConsumer) {
@@ -432,16 +497,6 @@ TEST_F(SimulatedObserver, StuckOneDelaysNoConsumer) {
     ASSERT_TRUE(a_.flush(10s).get());
   }
   EXPECT_TRUE(consumed_ == sent);
-}
-
-TEST_F(SimulatedObserver, ConfirmedCallOutlivesItsDeadlineAndItsSender) {
-  const auto observer = observe();
-  EXPECT_TRUE(a_.send_acked({"b"}, "job.a", {}, 1s).get().empty());
-  a_.close().value();
-  net_.run_for(20s);
-  const auto consumer = consume(b_);
-  net_.run_for(1s);
-  EXPECT_EQ(consumed_.size(), 1u);
 }
 
 TEST_F(SimulatedObserver, StuckOneMissesCopiesInsteadOfBlockingAnything) {
@@ -458,7 +513,7 @@ TEST_F(SimulatedObserver, StuckOneMissesCopiesInsteadOfBlockingAnything) {
   consumer.cancel();
   for (const Failed& failed : call.get()) EXPECT_EQ(failed.error.code, Errc::kNoSubscriber);
   b_.publish("job.0", "news").value();
-  EXPECT_TRUE(b_.flush(1s).get());
+  EXPECT_EQ(b_.flush(1s).get().error().code, Errc::kNoSubscriber);
 
   ASSERT_TRUE(stuck->take());
   stuck->settle(1, Inbox::Outcome::kCompleted);

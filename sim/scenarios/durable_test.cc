@@ -18,7 +18,7 @@ class DurableAttempt : public ::testing::TestWithParam<std::string>, protected W
     alice_ = network_.add_peer("alice", sites_, sites_.add_site(NatKind::kOpen, {.wan = slow}));
     bob_ = network_.add_peer("bob", sites_, sites_.add_site(NatKind::kOpen));
     ASSERT_TRUE(network_.wait(30s, [&] { return network_.all_peers_online(); }));
-    network_.node(network_.hubs()[0])->receiver().unsubscribe(world_.now(), "*");
+    network_.node(network_.hubs()[0])->receiver().unsubscribe("*");
     network_.node(bob_)->receiver().subscribe("jobs");
     for (const MachineId machine : network_.nodes()) world_.poke(machine);
     world_.run_for(5s);

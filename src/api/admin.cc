@@ -64,12 +64,23 @@ Future<Result<std::string, Error>> Admin::diff_policy(std::string_view toml) {
 
 Future<Result<void, Error>> Admin::apply_policy(std::string_view toml,
                                                 const ApplyPolicyOptions& options) {
-  return admin_change(backend_,
-                      {AdminRequest::ApplyPolicy{std::string(toml), options.trial}, passphrase_});
+  const AdminRequest request{AdminRequest::ApplyPolicy{std::string(toml), options.trial},
+                             passphrase_};
+  return api::start_call<void>(backend_, [&](auto done, const auto& token) {
+    const auto remember = [backend = backend_,
+                           done = std::move(done)](const Result<std::string, Error>& id) {
+      if (!id) return done(Fail(id.error()));
+      backend->set_applied_policy(*id);
+      done({});
+    };
+    backend_->administer(request, remember, token);
+  });
 }
 
 Future<Result<void, Error>> Admin::confirm_policy() {
-  return admin_change(backend_, {AdminRequest::ConfirmPolicy{}, passphrase_});
+  return admin_change(
+      backend_,
+      {AdminRequest::ConfirmPolicy{backend_ ? backend_->applied_policy() : ""}, passphrase_});
 }
 
 Future<Result<void, Error>> Admin::rollback_policy(const RollbackPolicyOptions& options) {

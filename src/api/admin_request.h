@@ -30,7 +30,9 @@ struct AdminRequest {
     std::string toml;
     std::chrono::seconds trial;
   };
-  struct ConfirmPolicy {};
+  struct ConfirmPolicy {
+    std::string id;  // the result of ApplyPolicy
+  };
   struct RollbackPolicy {
     std::string id;
   };

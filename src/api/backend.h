@@ -90,6 +90,15 @@ class Backend {
   virtual void administer(const AdminRequest& request, AdminDone done,
                           const CancelToken& token) = 0;
   virtual MetadataBackend& metadata() = 0;
+  // The id of the policy that this program has applied last, which is the one that it confirms.
+  void set_applied_policy(std::string id) {
+    const std::lock_guard lock(policy_mutex_);
+    applied_policy_ = std::move(id);
+  }
+  std::string applied_policy() {
+    const std::lock_guard lock(policy_mutex_);
+    return applied_policy_;
+  }
 
  protected:
   Backend(std::shared_ptr<Executor> executor, Nanoseconds linger)
@@ -123,6 +132,8 @@ class Backend {
   std::string directory_;
   std::string socket_directory_;
   PeerIdentity self_;
+  std::mutex policy_mutex_;
+  std::string applied_policy_;
 };
 
 }  // namespace ginnel::api

@@ -48,18 +48,19 @@ std::shared_ptr<State> pin(const std::shared_ptr<State>& state) {
 // Lets a call react to Future::cancel(). Null if the call has no future.
 using CancelToken = std::shared_ptr<FutureState>;
 
-// Runs application code. Returns false, after telling `warn`, if it throws an exception.
-bool invoke_handler(const auto& code, const auto& warn) {
+// Runs application code. If it throws an exception, tells `warn` and returns the exception's text.
+std::optional<std::string> invoke_handler(const auto& code, const auto& warn) {
   try {
     code();
-    return true;
+    return std::nullopt;
   } catch (const std::exception& exception) {
     warn(std::string("a handler threw an exception: ") + exception.what());
+    return exception.what();
   } catch (...) {
     if (!std::current_exception()) throw;  // pthread_exit() is unwinding the stack
     warn("a handler threw an exception");
+    return "";
   }
-  return false;
 }
 
 class Executor : public std::enable_shared_from_this<Executor> {
@@ -125,7 +126,7 @@ class Executor : public std::enable_shared_from_this<Executor> {
   void mute() { muted_ = true; }
   bool is_muted() const { return muted_ || is_forked(); }
 
-  bool invoke(const auto& code) {
+  std::optional<std::string> invoke(const auto& code) {
     return invoke_handler(code, [this](const std::string& text) { warn(text); });
   }
   // Sets the destination of problems that no call can return. Call it before start().

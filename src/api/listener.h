@@ -30,11 +30,13 @@ class Listener : public std::enable_shared_from_this<Listener<Args...>> {
     const std::lock_guard lock(mutex_);
     if (closed_) return HandlerResult::kCanceled;
     is_running_ = true;
-    const bool returned = executor_->invoke([&] { handler_(args...); });
+    exception_ = executor_->invoke([&] { handler_(args...); });
     is_running_ = false;
     if (closed_) canceled.swap(handler_);
-    return returned ? HandlerResult::kReturned : HandlerResult::kThrew;
+    return exception_ ? HandlerResult::kThrew : HandlerResult::kReturned;
   }
+  // Handler thread only, after kThrew.
+  const std::string& exception_text() const { return *exception_; }
   // Queues a call. Returns false if the event was dropped.
   bool post(std::size_t weight, Args... args) {
     if (!is_open()) return false;
@@ -75,6 +77,7 @@ class Listener : public std::enable_shared_from_this<Listener<Args...>> {
   std::recursive_mutex mutex_;  // held while the handler runs, which may cancel itself
   Handler handler_;
   bool is_running_ = false;
+  std::optional<std::string> exception_;
   std::atomic<bool> closed_{false};
   std::atomic<std::size_t> queued_{0};
   const std::shared_ptr<Subscription::Count> missed_ = std::make_shared<Subscription::Count>(0);

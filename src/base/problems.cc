@@ -83,9 +83,10 @@ constexpr CodeEntry kCodes[] = {
      "The peer is known but currently unreachable, both directly and through a hub. Nothing was "
      "sent. Run `ginnel why PEER` to see each attempt."},
     {Errc::kNoSubscriber, "E_NO_SUBSCRIBER", kExitUnreachable,
-     "The peer is reachable, but no program there subscribes to this channel. Start one, such as "
+     "The peer is reachable, but no program there consumes this channel. Start one, such as "
      "`ginnel sub CHANNEL --consume`, or increase --timeout to wait for it. From `pub`: no node "
-     "subscribes to the channel, or one has just stopped."},
+     "consumes the channel, or one has just stopped. Observers see the messages, but confirm "
+     "none."},
     {Errc::kTimeout, "E_TIMEOUT", kExitUnreachable,
      "The operation timed out and may or may not have taken effect. A late message is still "
      "delivered at most once. Increase --timeout, or run `ginnel why PEER`."},
@@ -177,7 +178,8 @@ constexpr CodeEntry kCodes[] = {
      "Release what is no longer needed, then try again."},
     {Errc::kUnavailable, "E_UNAVAILABLE", kExitUnreachable,
      "The key-value store is unreachable, stopped or missing, and the message says which. Nothing "
-     "was written, so the call can be repeated. `ginnel status` shows where the store is."},
+     "was written, so the call can be repeated. `ginnel status` shows where the store is. From "
+     "`metadata`: this member has not synced since it started, so the key may exist."},
     {Errc::kOutcomeUnknown, "E_OUTCOME_UNKNOWN", kExitOutcomeUnknown,
      "A write was sent to the key-value store, but its result did not arrive in time. It may have "
      "been applied, or may still be. Repeating it is safe if it had --expected-revision or "
@@ -521,7 +523,7 @@ constexpr HintEntry kHints[] = {
 
     // Messages, requests, streams and connections.
     {REMEDY(kSubscribe), "on that node, run: ginnel sub {0} --consume",
-     "call on_message() on that node"},
+     "call on_message() on that node, or run: ginnel sub {0} --consume"},
     {REMEDY(kHandleRequests), "on that node, run: ginnel reply {0}",
      "call on_request() on that node"},
     {HINT(kSendAcknowledged, 302), "use send_acked(), or --ack", "use send_acked()"},

@@ -56,7 +56,7 @@ TEST(Hints, KeepTheNumbersAndNamesOfThePreviousReleaseUnlessDeleted) {
 TEST(Hints, AProgramGetsAPublicRemedyWithItsArguments) {
   const Error error =
       with_library_hint({Errc::kNoSubscriber, "text", Remedy::kSubscribe, {"jobs"}});
-  EXPECT_EQ(error.hint, "call on_message() on that node");
+  EXPECT_EQ(error.hint, "call on_message() on that node, or run: ginnel sub jobs --consume");
   EXPECT_EQ(remedy_name(error.remedy), "subscribe");
   EXPECT_EQ(error.remedy_arguments, std::vector<std::string>{"jobs"});
 }

@@ -19,6 +19,11 @@ std::string consequences_of(const doc::RevocationPlan::Target& target, bool is_r
   const std::string subject = target.name + " ";
   std::string out;
   if (target.hub) out += subject + "is a hub\n";
+  if (target.witness)
+    out += subject + "is a witness, without whose vote the hubs may not elect a Master\n";
+  if (!target.admin_key.empty())
+    out += subject + "holds an admin key, which stays valid until `ginnel admin remove " +
+           target.admin_key + "`\n";
   if (target.store && !is_retirement)
     out += subject + "holds the key-value store, which then needs `ginnel kv restore`\n";
   return out +

@@ -1,5 +1,7 @@
 #include "cli/daemon.h"
 
+#include <sys/stat.h>
+
 #include <poll.h>
 
 #include <algorithm>
@@ -104,9 +106,19 @@ std::string sanitize_text(const Context& context, std::string_view text) {
   return context.terminal ? ginnel::printable(text, Newlines::kPreserved) : std::string(text);
 }
 
-bool print_line(Context& context, std::string_view line) {
-  context.out << (context.terminal ? ginnel::printable(line) : std::string(line)) << "\n"
-              << std::flush;
+std::string escaped_line(const Context& context, const Arguments& arguments,
+                         std::string_view line) {
+  return (arguments.json ? sanitize_text(context, line) : ginnel::printable(line)) + "\n";
+}
+
+void make_output_private(const Context& context) {
+  struct stat file{};
+  if (fstat(context.output_fd, &file) == 0 && S_ISREG(file.st_mode))
+    (void)fchmod(context.output_fd, 0600);
+}
+
+bool print_line(Context& context, const Arguments& arguments, std::string_view line) {
+  context.out << escaped_line(context, arguments, line) << std::flush;
   return static_cast<bool>(context.out);
 }
 

@@ -77,13 +77,15 @@ DaemonKind daemon_kind(local_api::Client& client);
 void warn_if_served(Context& context, const Arguments& arguments, const std::string& channel,
                     std::string_view what);
 
-// On a terminal, escapes control characters other than newlines.
+// For output that is one value. On a terminal, escapes control characters other than newlines.
 std::string sanitize_text(const Context& context, std::string_view text);
 
-// How to decode a document whose strings, which may come from other nodes, will be printed.
-inline doc::Strings for_display(const Context& context) {
-  return context.terminal ? doc::Strings::kPrintable : doc::Strings::kVerbatim;
-}
+// Returns `line` with its line break. Only JSON, which has its own escapes, stays exact in a pipe.
+std::string escaped_line(const Context& context, const Arguments& arguments, std::string_view line);
+
+// A file that the shell has created for standard output is usually world-readable, so call this
+// before printing a secret.
+void make_output_private(const Context& context);
 
 // Like call_daemon(), but decodes the response.
 template <class Document>
@@ -93,17 +95,17 @@ Result<Document, Error> fetch(const Context& context, const Arguments& arguments
   return doc::decode_response<Document>(call_daemon(context, arguments, query), strings);
 }
 
-// Prints one line, escaped on a terminal. Returns false if the write failed.
-bool print_line(Context& context, std::string_view line);
+// Prints escaped_line(). Returns false if the write failed.
+bool print_line(Context& context, const Arguments& arguments, std::string_view line);
 
 // Prints a streamed document as one line: verbatim with --json, otherwise through `render`. A
 // malformed one is reported on stderr and skipped. Returns false if the write failed.
 template <class Document, class Render>
 bool print_line(Context& context, const Arguments& arguments, std::string_view text,
                 const Render& render) {
-  if (arguments.json) return print_line(context, text);
+  if (arguments.json) return print_line(context, arguments, text);
   const auto document = doc::decode<Document>(text);
-  if (document) return print_line(context, render(*document));
+  if (document) return print_line(context, arguments, render(*document));
   print_note(context, arguments, document.error().text);
   return true;
 }
@@ -120,7 +122,7 @@ template <class Document, class Render>
 Result<Document, Error> print_response(Context& context, const Arguments& arguments,
                                        const Result<std::string, Error>& response,
                                        const Render& render) {
-  auto document = doc::decode_response<Document>(response, for_display(context));
+  auto document = doc::decode_response<Document>(response, doc::Strings::kPrintable);
   if (document) print_either(context, arguments, *response, render(*document));
   return document;
 }

@@ -1,6 +1,8 @@
 // Process-level setup for a Daemon: resource limits, logging and systemd notification.
 #include "daemon/run_daemon.h"
 
+#include <cstring>
+
 #include <spdlog/spdlog.h>
 
 #include "daemon/daemon.h"
@@ -55,9 +57,20 @@ Result<void, Error> finish_stop(const DaemonOptions& options, StopMode mode) {
   return {};
 }
 
+// /proc/PID/environ shows the memory of the original variables, so unsetenv() is not enough.
+void wipe_secret_variables() {
+  for (const char* name :
+       {"GINNEL_TOKEN", "GINNEL_PASSPHRASE", "GINNEL_ROOT_PASSPHRASE", "GINNEL_NEW_PASSPHRASE"}) {
+    char* const value = getenv(name);
+    unsetenv(name);
+    if (value != nullptr) explicit_bzero(value, std::strlen(value));
+  }
+}
+
 }  // namespace
 
 Result<void, Error> run_daemon(const DaemonOptions& options) {
+  wipe_secret_variables();
   const setup::JoinOptions* const join = options.ephemeral ? &*options.ephemeral : nullptr;
   // This comes first, since any later step may fail, hang or crash. The daemon retries a failure.
   (void)complete_protection(options.paths, read_environment, {join});

@@ -482,7 +482,7 @@ class Scenario {
       case 4: take_parcels(KcpStreamKind::kMessages); break;
       case 5: take_parcels(KcpStreamKind::kRequests); break;
       case 6: node().receiver().subscribe("other"); break;
-      case 7: node().receiver().unsubscribe(now_, "chat"); break;
+      case 7: node().receiver().unsubscribe("chat"); break;
       case 8: node().cancel(calls_); break;
     }
   }

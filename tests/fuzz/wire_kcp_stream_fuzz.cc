@@ -60,6 +60,7 @@ void dispatch(ControlType type, ConstBytes body) {
     case ControlType::kCancel: return check(parse<Cancel>(body), body);
     case ControlType::kMessageAck: return check(parse<MessageAck>(body), body);
     case ControlType::kMessageNack: return check(parse<MessageNack>(body), body);
+    case ControlType::kMessageFailed: return check(parse<MessageFailed>(body), body);
     case ControlType::kCredit: return check(parse<Credit>(body), body);
     case ControlType::kRecall: return check(parse<Recall>(body), body);
     case ControlType::kGoAway: return check(parse<GoAway>(body), body);

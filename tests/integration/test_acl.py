@@ -275,7 +275,7 @@ class Lab:
     def start_services(self):
         for node in (self.db, self.web):
             os.mkdir(node.dir + ".inbox")
-            for args in (["sub"], ["recv", node.dir + ".inbox"], ["reply", "ask.time", "--", "date"],
+            for args in (["sub", "--consume"], ["recv", node.dir + ".inbox"], ["reply", "ask.time", "--", "date"],
                          ["reply", "secret", "--", "date"]):
                 self.stack.enter_context(running(node, *args))
 

@@ -353,7 +353,7 @@ def test_admin_and_root_key_work_after_120_days_offline(net, skew_library):
     net.admin.run("revoke", "fired")
     wait_for("an ordinary node stays out", lambda: spare.health("E_CERTIFICATE"))
     spare.run("admin", "add", *net.root)
-    spare.run("revoke", "admin")
+    spare.run("revoke", "admin", "--yes")
 
 
 def test_stolen_hub_with_a_spent_token(net):

@@ -60,7 +60,7 @@ def test_concurrent_up_starts_one_daemon(hub, node):
 
 
 def test_invalid_recipient_does_not_affect_the_others(alice, bob):
-    with subprocess.Popen(bob.command("sub", "mixed", "-n", "1"), stdout=subprocess.PIPE, text=True) as sub:
+    with subprocess.Popen(bob.command("sub", "--consume", "mixed", "-n", "1"), stdout=subprocess.PIPE, text=True) as sub:
         try:
             sent = alice.call("msg", "--ack", "--json", "--channel", "mixed", "--timeout", "30", "alice", "bob", "hi")
             assert sent.returncode == 6 and [row["peer"] for row in json.loads(sent.stdout)["failed"]] == ["alice"]

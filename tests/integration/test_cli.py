@@ -74,7 +74,7 @@ def test_closed_standard_descriptors_are_not_reused(alice):
 
 
 def test_msg_sends_stdin_lines_immediately(alice, bob):
-    with background(bob, "sub", "log", stdout=subprocess.PIPE) as sub, \
+    with background(bob, "sub", "--consume", "log", stdout=subprocess.PIPE) as sub, \
             background(alice, "msg", "bob", "-", "--channel", "log", stdin=subprocess.PIPE) as msg:
         for line in ("first", "second"):
             msg.stdin.write(line + "\n")
@@ -142,7 +142,7 @@ def test_peer_resolves_by_name_id_or_address(alice):
 
 def test_stalled_subscriber_loses_no_messages(alice, bob):
     count, size = 48, 1 << 20
-    with background(bob, "sub", "big", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as sub:
+    with background(bob, "sub", "--consume", "big", stdout=subprocess.PIPE, stderr=subprocess.PIPE) as sub:
         alice.capture("msg", "bob", "ready", "--channel", "big", "--ack")
         sub.stdout.readline()
         sub.send_signal(signal.SIGSTOP)
@@ -170,7 +170,7 @@ def flood(peer, to, channel, count):
 
 def test_datagram_flood_does_not_displace_messages(alice, bob):
     """The messages arrive after datagrams have overflowed the backlog of bob's only subscriber."""
-    with background(bob, "sub", "chat", "--json", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as sub:
+    with background(bob, "sub", "--consume", "chat", "--json", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as sub:
         alice.capture("msg", "bob", "ready", "--channel", "chat", "--ack")
         sub.stdout.readline()
         sub.send_signal(signal.SIGSTOP)
@@ -178,8 +178,8 @@ def test_datagram_flood_does_not_displace_messages(alice, bob):
             flood(alice, "bob", "chat", 1000)
             alice.call("ping", "bob", "-c", "1")  # lets bob catch up, so that its socket does not drop the flood
         lines = "".join(f"n{n}\n" for n in range(200)).encode()
-        code, _, err = alice.capture("msg", "bob", "-", "--channel", "chat", data=lines)
-        assert code == 0, err
+        code, _, err = alice.capture("msg", "bob", "-", "--channel", "chat", "--timeout", "1", data=lines)
+        assert code == 6 and "may still succeed" in err, err
         sub.send_signal(signal.SIGCONT)
         text = b""
         while b'"n199"' not in text and select.select([sub.stdout], [], [], TIMEOUT)[0]:
@@ -193,8 +193,8 @@ def test_datagram_flood_does_not_displace_messages(alice, bob):
 
 
 def test_stalled_subscriber_does_not_block_other_channels(alice, bob):
-    with background(bob, "sub", "slow", stdout=subprocess.PIPE) as slow, \
-            background(bob, "sub", "quick", stdout=subprocess.PIPE) as fast, \
+    with background(bob, "sub", "--consume", "slow", stdout=subprocess.PIPE) as slow, \
+            background(bob, "sub", "--consume", "quick", stdout=subprocess.PIPE) as fast, \
             background(alice, "msg", "bob", "-", "--channel", "slow", stdin=subprocess.PIPE) as msg:
         alice.capture("msg", "bob", "ready", "--channel", "slow", "--ack")
         read_line(slow.stdout)
@@ -222,12 +222,12 @@ def test_stalled_subscriber_does_not_block_other_channels(alice, bob):
             msg.stdin.close()
 
 
-def test_control_characters_are_escaped_on_terminals(alice, bob):
-    with background(bob, "sub", "bell", "-n", "1", stdout=subprocess.PIPE) as sub:
+def test_control_characters_are_escaped(alice, bob):
+    with background(bob, "sub", "--consume", "bell", "-n", "1", stdout=subprocess.PIPE) as sub:
         alice.capture("msg", "bob", ESCAPE_SEQUENCES, "--channel", "bell", "--ack")
-        assert sub.stdout.read() == f"alice bell {ESCAPE_SEQUENCES}\n", "output to a pipe must not be escaped"
+        assert sub.stdout.read() == "alice bell \\u001b]0;owned\\u0007\\u001b[2J\n"
     master, terminal = os.openpty()
-    with background(bob, "sub", "bell", "-n", "1", stdout=terminal) as sub:
+    with background(bob, "sub", "--consume", "bell", "-n", "1", stdout=terminal) as sub:
         alice.capture("msg", "bob", ESCAPE_SEQUENCES, "--channel", "bell", "--ack")
         sub.wait(TIMEOUT)
     os.close(terminal)

@@ -40,7 +40,9 @@ class Office:
         self.tunnels = {}
 
     def apply(self, text):
-        return self.hub.cli("policy", "apply", "-", "--confirm", text=text + DNS.replace("ROUTER", self.router.name))
+        base = "".join(line for line in self.hub.cli("policy", "show").splitlines(True) if "policy-id" in line)
+        return self.hub.cli("policy", "apply", "-", "--confirm",
+                            text=base + text + DNS.replace("ROUTER", self.router.name))
 
     def route(self, nodes, subnet=OFFICE):
         return f'route = [{{nodes = {list(nodes)}, ranges = ["{subnet}"], via = ["{self.router.name}"]}}]\n'

@@ -74,7 +74,7 @@ def test_query_rejects_repeated_tag_filter(alice):
 def test_name_in_another_network_is_rejected(alice, hub):
     """Both networks have a hub-a. Traffic addressed to one must not reach the other."""
     own_network, other_network = alice.status()["network"], hub.status()["network"]
-    assert alice.call("msg", f"hub-a.{own_network}.ginnel.internal", "hello").returncode == 0
+    assert alice.call("ping", "-c", "1", f"hub-a.{own_network}.ginnel.internal").returncode == 0
     for command in (["msg"], ["msg", "--ack"], ["ping"], ["why"], ["status"], ["wait", "--peer"], ["send", __file__]):
         peer = f"hub-a.{other_network}.ginnel.internal"
         result = alice.call(*command, peer, *(["secret"] if command[0] == "msg" else []))

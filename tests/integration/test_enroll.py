@@ -74,7 +74,9 @@ def test_role_is_refused_other_calls(machine):
 
 
 def test_holder_chooses_nothing_but_the_owner(machine):
-    token, client = enroll(machine, "token", **GREEDY), enroll(machine, "client", **GREEDY)
+    for action in "token", "client":
+        assert "unknown fields" in enroll(machine, action, **GREEDY)["error"]["text"]
+    token, client = enroll(machine, "token"), enroll(machine, "client")
     (invite,) = query(machine, "invite --list")["invites"]
     assert (invite["role"], invite["uses"], invite["ephemeral"], invite["replaces"]) == ("peer", 1, False, None)
     assert seconds_until(invite["expires"]) <= 600

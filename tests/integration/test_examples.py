@@ -175,7 +175,9 @@ def test_daemon_client(examples):
             check_missed_count(ginnel, ann, ben, daemon)
             check_external_loop(examples, ben, daemon)
             check_reconnect(ginnel, ann, ben, daemon)
-            assert ann.close() == 1, "the message to nobody"
+            with pytest.raises(ginnel.GinnelError) as caught:
+                ann.close()
+            assert caught.value.undelivered == 1, "the message to nobody"
     finally:
         if daemon.process.poll() is None:
             daemon.stop()

@@ -314,7 +314,7 @@ def test_busy_port(start_member, ginnel, workdir):
     code, out, err = run(ginnel, "gossip", "--bind", a.address, "--dir", os.path.join(workdir, "bb"))
     assert code == 1 and out == "" and "E_PORT_BUSY" in err, err
     assert "--bind" in err and "node.listen" not in err, err
-    code, _, err = run(ginnel, "gossip", "--bind", "192.0.2.1", "--dir", os.path.join(workdir, "bc"))
+    code, _, err = run(ginnel, "gossip", "--bind", "192.0.2.1", "--insecure", "--dir", os.path.join(workdir, "bc"))
     assert code == 7 and "--bind" in err and "node.listen" not in err, err
 
 

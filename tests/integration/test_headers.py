@@ -91,7 +91,8 @@ def test_lost_messages_keep_their_headers(api, ends, workdir):
         message.reject()
 
     with sender.open_outbox(path) as outbox, receiver.on_message("durable", refuse):
-        outbox.flush(TIMEOUT)
+        with pytest.raises(Exception, match="dead letters"):
+            outbox.flush(TIMEOUT)
         assert [letter.headers for letter in outbox.dead_letters()] == [TRACE]
     assert len(seen) >= 2 and all(headers == TRACE for headers in seen)
 

@@ -81,7 +81,7 @@ def test_flood(ginnel, artifact, workdir, seed, datagrams, requests):
     read_until(flood, "attached")
     flood.stdin.write(f"{hub.process.pid} {victim.process.pid}\n")
     flood.stdin.flush()
-    listeners = [subprocess.Popen(node.command("sub"), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+    listeners = [subprocess.Popen(node.command("sub", "--consume"), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
                  for node in nodes]
     with ThreadPoolExecutor() as pool:
         future = pool.submit(join_during_flood, ginnel, workdir, token, flood)

@@ -175,7 +175,7 @@ def test_relay_failover_loses_no_messages(ginnel, workdir):
         on_both_hubs = lambda node: [hub["state"] for hub in hubs_of(node)] == ["online", "online"]
         assert time_until(lambda: on_both_hubs(alice) and on_both_hubs(bob)) is not None
         with open(os.path.join(workdir, "received"), "w+", encoding="ascii") as received:
-            bob.start("sub", "chat", stdout=received, stderr=subprocess.DEVNULL)
+            bob.start("sub", "--consume", "chat", stdout=received, stderr=subprocess.DEVNULL)
             alice.cli("msg", "--ack", "bob", "--channel", "chat", "first")
             via = alice.peer_status(bob)["path"]["via"]
             active_relay = hub_a if via == hub_a.name else hub_b

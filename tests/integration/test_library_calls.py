@@ -137,7 +137,8 @@ def test_canceled_waits_leave_nothing_behind(api, ginnel, hub, workdir, exit_sta
         assert await node.gossip().members()
         await node.send(node.name, str(WAITS - 1), "")
         await anext(receivers[-1])
-        await node.close(0)
+        with contextlib.suppress(api.GinnelError):  # that message may not be confirmed yet
+            await node.close(0)
 
     exit_stack.callback(os.kill, stopped.process.pid, signal.SIGCONT)
     asyncio.run(test())
@@ -341,7 +342,8 @@ def test_any_message_can_be_rejected(api, sender, concurrency):
     with sender.on_message("picky", lambda message: message.reject(), concurrency=concurrency):
         assert "rejected the message" in sender.send_acked("sender", "picky", "", TIMEOUT)[0].error.text
         sender.send("sender", "picky", "")
-        sender.flush(TIMEOUT)
+        with pytest.raises(api.GinnelError, match="E_REPLY_FAILED"):
+            sender.flush(TIMEOUT)
 
 
 def test_redeliveries_eject_no_consumer(api, sender, bob, workdir):
@@ -367,7 +369,8 @@ def test_redeliveries_eject_no_consumer(api, sender, bob, workdir):
         wait_for("all consumers are known", reaches_all)
         for _ in range(4):
             outbox.send("@any", "mixed", "")
-        outbox.flush(TIMEOUT)
+        with pytest.raises(api.GinnelError, match="dead letters: 4"):
+            outbox.flush(TIMEOUT)
         assert reaches_all()
 
 

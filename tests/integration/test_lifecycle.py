@@ -172,7 +172,7 @@ def test_warnings_name_only_the_node_concerned(hub):
     laptop.run("admin", "add", "--root-key", f"{hub.dir}/state/root.key")
     assert "the name db is in use" in hub.call("invite", "--name", "db").stderr
     assert wait_until(lambda: "admin key laptop" in hub.call("invite", "--replace", "laptop").stderr)
-    assert "holds an admin key" in hub.run("revoke", "laptop")
+    assert "holds an admin key" in hub.run("revoke", "laptop", "--yes")
     assert "admin key" not in hub.run("revoke", "db")
 
 

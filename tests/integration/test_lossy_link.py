@@ -51,7 +51,7 @@ def check_packets_were_lost(link):
 
 
 def test_messages(hub, peer):
-    reader = hub.start("sub", "news", "-n", str(MESSAGES), stdout=subprocess.PIPE, text=True)
+    reader = hub.start("sub", "--consume", "news", "-n", str(MESSAGES), stdout=subprocess.PIPE, text=True)
     lines = "".join(f"number {i}\n" for i in range(MESSAGES))
     peer.cli("msg", hub.name, "-", "--channel", "news", "--ack", text=lines, timeout=TIMEOUT)
     output, _ = reader.communicate(timeout=TIMEOUT)

@@ -260,6 +260,33 @@ def test_write_without_a_hub_survives_a_kill(ginnel, workdir):
     wait_for("the key", lambda: hub.call("metadata", "get", "k").stdout == "v")
 
 
+def test_peer_reads_its_cache_until_the_first_sync(ginnel, workdir):
+    hub = start_hub(ginnel, workdir)
+    for key in "kept", "deleted":
+        hub.run("metadata", "put", key, "old")
+    peer = start_peer(ginnel, workdir, "peer", hub.invite(1))
+    wait_for("the sync", lambda: "E_UNKNOWN_KEY" in peer.call("metadata", "get", "absent").stderr)
+    peer.stop()
+    hub.stop()
+    os.remove(os.path.join(hub.dir, "state", "metadata.db"))  # so that no tombstone hides a key that the peer offers
+    peer.up()
+    assert [peer.run("metadata", "get", key) for key in ("kept", "deleted")] == ["old"] * 2
+    assert peer.run("metadata", "ls", "--watch", "-n", "1", "kept") == "put kept old\n"
+    for command in ("get", "absent"), ("ls", "absent"):
+        assert "E_UNAVAILABLE" in peer.call("metadata", *command).stderr
+    peer.run("metadata", "put", "kept", "own")
+    assert peer.run("metadata", "get", "kept") == "own"
+
+    hub.up()
+    wait_for("the write", lambda: hub.call("metadata", "get", "kept").stdout == "own")
+    for node in hub, peer:
+        wait_for("the sync", lambda: "E_UNKNOWN_KEY" in node.call("metadata", "get", "deleted").stderr)
+    hub.stop()
+    peer.stop()
+    peer.up()
+    assert [row["key"] for row in json.loads(peer.run("metadata", "ls", "--json"))["keys"]] == ["kept"]
+
+
 def test_wait_synced_reports_a_slow_clock(api, ginnel, skew_library, workdir):
     hub = start_hub(ginnel, workdir)
     peer = start_peer(ginnel, workdir, "peer", hub.invite(1))

@@ -65,7 +65,7 @@ def test_traffic_crosses_two_hubs(cluster):
     assert wait_until(lambda: hub_entry(bob, hub1).get("via") == hub2.name
                       and hub_entry(bob, hub1)["state"] == "online"), \
         "the first hub is reached through the second"
-    subscriber = bob.start("sub", "news", "-n", "1", stdout=subprocess.PIPE, text=True)
+    subscriber = bob.start("sub", "--consume", "news", "-n", "1", stdout=subprocess.PIPE, text=True)
     alice.run("msg", bob.name, "over two hubs", "--channel", "news", "--ack")
     assert "over two hubs" in subscriber.communicate(timeout=60)[0], "a message arrives"
     address = bob.status()["self"]["addresses"][0]

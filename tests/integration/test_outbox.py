@@ -269,6 +269,24 @@ def test_order_survives_a_failing_handler(api, node, sink, path, channel):
     assert handled == [(number, 3 if number % 100 == 70 else 1) for number in range(300)]
 
 
+def test_backlog_shows_its_age_and_cause(api, sink, path, channel):
+    def handle(_):
+        raise OSError("database is locked")
+
+    with sink.on_message(channel, handle), sink.open_outbox(path) as outbox:
+        assert (outbox.oldest_age, outbox.last_error) == (0, None)
+        outbox.send("sink", channel, "reading")
+        wait_for("the failure", lambda: outbox.last_error and outbox.oldest_age > 0.3)
+        assert "OSError: database is locked" in outbox.last_error.text
+        with pytest.raises(api.GinnelError, match="the oldest for .* database is locked"):
+            outbox.flush(0)
+    with sink.open_outbox(path) as outbox:
+        assert outbox.oldest_age > 0.29
+        with sink.on_message(channel, lambda _: None):
+            outbox.flush(TIMEOUT)
+        assert (outbox.oldest_age, outbox.last_error) == (0, None)
+
+
 @pytest.mark.parametrize("peer, concurrency", [("sink", 1), ("@any", 1), ("sink", 3)])
 def test_dead_letters_can_be_listed_retried_and_removed(node, sink, path, channel, peer, concurrency):
     handled, broken = [], {"rejected", "failing"}
@@ -277,7 +295,7 @@ def test_dead_letters_can_be_listed_retried_and_removed(node, sink, path, channe
         if message.id not in broken:
             handled.append((message.id, message.delivery_count))
         elif message.id == "rejected":
-            message.reject()
+            message.reject("unknown unit")
         else:
             raise ValueError("expected by the test")
 
@@ -285,7 +303,11 @@ def test_dead_letters_can_be_listed_retried_and_removed(node, sink, path, channe
         with node.open_outbox(path, max_deliveries=2) as outbox:
             for name in "rejected", "failing", "good":
                 assert outbox.send(peer, channel, name, id=name) == name
-            outbox.flush(TIMEOUT)
+            with fails_with("E_REPLY_FAILED"):
+                outbox.flush(TIMEOUT)
+            outbox.flush(TIMEOUT)  # each is reported once
+            assert [letter.reason.split(": ", 2)[2] for letter in outbox.dead_letters()] == [
+                "unknown unit", "ValueError: expected by the test"]
         with node.open_outbox(path) as outbox:
             assert [letter[:5] for letter in outbox.dead_letters()] == [
                 ("rejected", peer, channel, b"rejected", 1), ("failing", peer, channel, b"failing", 2)]
@@ -467,7 +489,8 @@ def test_message_that_crashes_its_receiver_becomes_a_dead_letter(api, shared_hub
             assert receiver.wait() == -signal.SIGKILL, receiver.errors
             lines += receiver.lines
         receiver = start_script(CRASHER, factory, target.dir, loop, channel)
-        outbox.flush(TIMEOUT)
+        with fails_with("E_REPLY_FAILED"):
+            outbox.flush(TIMEOUT)
         assert [(letter.id, letter.delivery_count) for letter in outbox.dead_letters()] == [("poison", 3)]
     receiver.wait(0)
     assert lines + receiver.lines == [f"{name} {count + 1}" for name in ids for count in range(3 if name == "poison" else 1)]
@@ -573,9 +596,11 @@ def test_asyncio_observer_and_dead_letters(api, bob, path, channel):
                 await outbox.send("bob", channel, "x", id="order 1")
                 assert (await anext(observed)).id == "order 1"
             with node.on_message(channel, lambda message: message.reject()):
-                await outbox.flush()
+                with fails_with("E_REPLY_FAILED"):
+                    await outbox.flush()
                 assert await outbox.retry_dead_letter("order 1") == 1
-                await outbox.flush()
+                with fails_with("E_REPLY_FAILED"):
+                    await outbox.flush()
             assert [letter.id for letter in await outbox.dead_letters()] == ["order 1"]
             assert await outbox.remove_dead_letter("order 1") == 1
 

@@ -314,7 +314,7 @@ def test_backlog_does_not_starve_other_handlers(origin, peer):
 
 def test_close_reports_undelivered_messages(api, workdir):
     lost = []
-    with pytest.warns(RuntimeWarning, match="1 undelivered"), api.Node.create("solo", workdir, ANY_PORT, linger=0) as node:
+    with pytest.raises(api.GinnelError, match="1 undel"), api.Node.create("solo", workdir, ANY_PORT, linger=0) as node:
         node.on_undelivered(lost.append)
         node.send("nobody", "chat", "lost")
     assert [message.data for message in lost] == [b"lost"]
@@ -722,13 +722,15 @@ def test_canceled_lock_waits_do_not_count_against_the_limit(run_async, peer):
 
 @pytest.mark.parametrize("linger", [0, 60])
 def test_close_handles_or_reports_received_messages(api, workdir, recwarn, linger):
-    handled = []
-    with api.Node.create("solo", workdir, ANY_PORT, linger=linger) as node:
-        node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
-        for _ in range(50):
-            node.send("solo", "chat", "x")
-        wait_for("the first messages", lambda: len(handled) >= 5)
-    reports = [str(warning.message) for warning in recwarn if "undelivered" in str(warning.message)]
+    handled, reports = [], 0
+    try:
+        with api.Node.create("solo", workdir, ANY_PORT, linger=linger) as node:
+            node.on_message("chat", lambda message: (time.sleep(0.02), handled.append(message)))
+            for _ in range(50):
+                node.send("solo", "chat", "x")
+            wait_for("the first messages", lambda: len(handled) >= 5)
+    except api.GinnelError as error:
+        reports = error.undelivered
     assert len(handled) == 50 or linger == 0
     assert bool(reports) == (len(handled) < 50)
 

@@ -190,7 +190,7 @@ class Walkthrough:
         """Checks that bob receives the message from the program that `start(environment)` launches."""
         hub, bob = self.hosts["hub"], self.hosts["bob"]
         token = hub.run("ginnel invite").strip()
-        sub = bob.run_in_background("ginnel sub chat")
+        sub = bob.run_in_background("ginnel sub chat --consume")
         program = start({**environment, "GINNEL_TOKEN": token})
         sub.wait_for("chat hello")
         program.interrupt()

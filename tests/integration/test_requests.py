@@ -146,8 +146,8 @@ def test_losses_are_counted(alice, bob):
     with Replier(bob, "warmup", "cat"):  # the message must be lost on an established session
         alice.run("req", "bob", "warmup", "x")
     bob.stop(signal.SIGKILL)
-    code, _, err = alice.capture("msg", "bob", "into the void")
-    assert code == 0 and "unconfirmed" in err, err
+    code, _, err = alice.capture("msg", "bob", "into the void", "--timeout", "1")
+    assert code == 6 and "may still succeed" in err, err
     time.sleep(1)
     bob.up(wait_online=True)
     deadline = time.monotonic() + 40

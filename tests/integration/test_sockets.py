@@ -1,5 +1,6 @@
 """Ordinary sockets over a node: identities, endings and resources, and existing servers and clients."""
 import asyncio
+import ctypes
 import contextlib
 import gc
 import os
@@ -126,6 +127,22 @@ def test_truncation_is_not_an_end(nodes):
             dialed.close()
             assert read_all(accepted) == (b"", "reset")
             assert error_of(server.whois, accepted).startswith("E_UNKNOWN_PEER")
+
+
+@pytest.mark.parametrize("is_cut", [False, True])
+def test_server_in_c_tells_a_cut_from_an_end(api, nodes, is_cut):
+    server, client = nodes
+    receive, buffer, size = api._native.lib.ginnel_receive, ctypes.create_string_buffer(9), ctypes.c_size_t()
+    with server.listen(PORT) as listener:
+        dialed, accepted = connect(client, server.name, listener)
+        with dialed, accepted:
+            os.set_blocking(accepted.fileno(), True)
+            dialed.sendall(b"x")
+            assert receive(None, accepted.fileno(), buffer, 9, size, None) == 0 and size.value == 1
+            dialed.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", is_cut, 0))
+            dialed.close()
+            code = receive(None, accepted.fileno(), buffer, 9, size, None)
+            assert code == api.Code.UNREACHABLE if is_cut else (code, size.value) == (0, 0)
 
 
 RECEIVERS = [lambda s: s.recv(9), lambda s: s.recv_into(bytearray(9)), lambda s: s.recvfrom(9), lambda s: s.recvmsg(9),

@@ -204,7 +204,8 @@ def check_throttled(ginnel, kinds, *flags):
 
         def uses_tcp():
             return a.peer_status(b)["path"]["reason"] == "R_UDP_SLOW"
-        time_until(lambda: uses_tcp() or (iperf(a, b, b.addresses[0], 10, *flags) and uses_tcp()), "TCP is selected")
+        time_until(lambda: uses_tcp() or (iperf(a, b, b.addresses[0], 10, *flags) and uses_tcp()), "TCP is selected",
+                   timeout=150)  # a trial that loses on a busy host is repeated only after a backoff
 
 
 def test_throttled_upload(ginnel):

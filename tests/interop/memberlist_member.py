@@ -37,7 +37,7 @@ class Hooks(ginnel.Delegate):
         emit("state", data.decode(errors="replace"), join)
 
 
-with ginnel.Memberlist(options["name"], options["host"], delegate=Hooks(),
+with ginnel.Memberlist(options["name"], options["host"], delegate=Hooks(), insecure=True,
                        keys=[options["key"].encode()] if "key" in options else [],
                        tuning={"probe_interval": 0.5, "probe_timeout": 0.25, "reconnect_interval": 0.2}) as local:
     emit("result", None)

@@ -91,7 +91,7 @@ LIBRARIES = f"""
 bob$ {APT} install ./libginnel4_*.deb ./libginnel-dev_*.deb ./python3-ginnel_*.deb g++ cmake make
 bob$ cc hello.c $(pkg-config --cflags --libs ginnel) && cmake -B b . && cmake --build b
 bob$ {APT} install {STATIC_DEPENDENCIES} && cc hello.c $(pkg-config --cflags --libs ginnel-static)
-bob$ ginnel sub chat -n 2   # until ^C
+bob$ ginnel sub chat --consume -n 2   # until ^C
 carol chat hello
 dave chat hello
 bob$ echo $$ >> pids; GINNEL_TOKEN=$(cat token) HOME=$PWD exec python3 my.py   # until ^C

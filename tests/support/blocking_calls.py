@@ -152,6 +152,8 @@ def main(workdir, token, hub, stuck, stuck_token):
             assert in_handler(node, lambda: True)  # the parent's node still works
         for node in (alone, polled, attached, attached_polled):
             assert in_handler(node, lambda node=node: node.close() == 0)
+        with contextlib.suppress(ginnel.GinnelError):  # bob never reads what it has written
+            alice.close(0)
 
 
 if __name__ == "__main__":

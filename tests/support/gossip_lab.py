@@ -98,7 +98,7 @@ class GinnelMember(Member):
         self.dir = os.path.join(self.lab.workdir, self.name)
         self.events = []
         command = [self.lab.ginnel, "gossip", "--bind", self.address, "--dir", self.dir, "--name",
-                   self.name, "--json", "--preset", preset, *args]
+                   self.name, "--json", "--insecure", "--preset", preset, *args]
         for tag in tags:
             command += ["--tag", tag]
         if join:

@@ -97,7 +97,7 @@ class Peer(Node):
         wait_until(lambda: self.start("wait", "--timeout", "30", stderr=subprocess.DEVNULL).wait() == 0)
 
     def listen(self):
-        self.reader = self.start("sub", "numbers", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        self.reader = self.start("sub", "--consume", "numbers", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
         for line in self.reader.stdout:
             self.received.append(int(line.split()[-1]))
 

@@ -11,11 +11,11 @@ WAIT_SECONDS = 40
 HUB_NAME = "hub.example.net"
 
 
-def time_until(condition, description):
+def time_until(condition, description, timeout=WAIT_SECONDS):
     """Waits for `condition` and returns the elapsed seconds."""
     start = time.monotonic()
     while not condition():
-        assert time.monotonic() - start < WAIT_SECONDS, f"timed out: {description}"
+        assert time.monotonic() - start < timeout, f"timed out: {description}"
         time.sleep(0.05)
     return time.monotonic() - start
 
@@ -49,7 +49,7 @@ class TcpLab:
 
     @staticmethod
     def message(a, b):
-        with b.start("sub", "-n", "1", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as sub:
+        with b.start("sub", "--consume", "-n", "1", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as sub:
             try:
                 a.cli("msg", b.name, "hello", "--ack")
                 assert "hello" in sub.communicate(timeout=WAIT_SECONDS)[0]

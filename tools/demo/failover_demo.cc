@@ -136,7 +136,8 @@ Result<void, Error> FailoverDemo::send(int from, int to) {
 
 Result<void, Error> FailoverDemo::kill_master() {
   console_.heading("Kill the Master while alice sends messages to bob");
-  auto subscriber = console_.background(bob_, {"sub", "-n", std::to_string(2 * kMessages)});
+  auto subscriber =
+      console_.background(bob_, {"sub", "--consume", "-n", std::to_string(2 * kMessages)});
   if (!subscriber) return Fail(subscriber.error());
   if (auto sent = send(1, kMessages); !sent) return sent;
   const Master before = master();

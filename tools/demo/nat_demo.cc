@@ -161,7 +161,7 @@ Result<void, Error> NatDemo::exchange(const DemoNode& source, const DemoNode& ta
                                       const std::string& target_id) {
   const std::string by_name = "hello " + target.name;
   const std::string by_id = "is this really you, " + target.name + "?";
-  auto subscriber = console_.background(target, {"sub", "-n", "2"});
+  auto subscriber = console_.background(target, {"sub", "--consume", "-n", "2"});
   if (!subscriber) return Fail(subscriber.error());
   const auto first = console_.ginnel(source, {"msg", target.name, by_name, "--ack"});
   if (!first) return Fail(first.error());

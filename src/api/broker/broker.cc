@@ -358,6 +358,10 @@ bool Broker::apply(Instant now, Session& session, const Settle& settle) {
   return distributor_.settle(now, session.id, settle);
 }
 
+bool Broker::apply(Instant, Session& session, const HandlerFailed& failed) {
+  return distributor_.report_failure(session.id, failed);
+}
+
 bool Broker::apply(Instant now, Session& session, const Cancel& cancel) {
   if (session.online_waits.erase(cancel.call) > 0)
     session.sink(Completed{cancel.call, offline_reason(core_)});

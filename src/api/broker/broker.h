@@ -70,6 +70,7 @@ class Broker {
   bool apply(Instant now, Session& session, const Begin& begin);
   bool apply(Instant now, Session& session, const Alive& alive);
   bool apply(Instant now, Session& session, const Settle& settle);
+  bool apply(Instant now, Session& session, const HandlerFailed& failed);
   bool apply(Instant now, Session& session, const Cancel& cancel);
   bool apply(Instant now, Session& session, const StreamCommand& command);
   bool apply(Instant now, Session& session, const Watch& watch);

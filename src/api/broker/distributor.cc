@@ -63,22 +63,8 @@ bool Distributor::subscribe(Instant now, ClientId client, const Subscribe& comma
     core_.receiver().add_observer(pattern.channel);
   } else {
     core_.receiver().subscribe(pattern.channel, pattern.kind);
-    recall_from_observers(now);
   }
   return true;
-}
-
-// A new consumer gets the parcels that observers have not confirmed yet.
-void Distributor::recall_from_observers(Instant now) {
-  for (const auto& [id, client] : clients_) {
-    for (const auto& [number, delivery] : client.deliveries) {
-      OpenParcel& open = *delivery.open;
-      if (!open.needs_ack || !open.is_lent) continue;
-      if (!core_.subscriptions().has_consumer(open.parcel.flow.key)) continue;
-      open.needs_ack = false;
-      core_.receiver().set_aside(now, open.parcel);
-    }
-  }
 }
 
 void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscription) {
@@ -90,17 +76,13 @@ void Distributor::unsubscribe(Instant now, ClientId client, std::uint64_t subscr
   grant_soon(now);
   std::erase(subscribers_[pattern], &entry.mapped());
   if (subscribers_[pattern].empty()) subscribers_.erase(pattern);
-  if (entry.mapped().is_observer) {
-    core_.receiver().remove_observer(pattern.channel);
-  } else {
-    core_.receiver().unsubscribe(now, pattern.channel, pattern.kind);
-  }
+  if (entry.mapped().is_observer) return core_.receiver().remove_observer(pattern.channel);
+  core_.receiver().unsubscribe(pattern.channel, pattern.kind);
   if (pattern.kind == KcpStreamKind::kRequests || entry.mapped().open_deliveries == 0) return;
-  for (const auto& [flow, bytes] : state.windows(entry.mapped().is_observer).owners()) {
+  for (const auto& [flow, bytes] : state.consumed.owners()) {
     if (flow.key.kind != pattern.kind) continue;
-    const Subscribers left = subscribers_of({flow.key.kind, flow.key.channel});
     FlowState& open = flows_.at(flow);
-    if ((flow.key.stream == kObserverFlow ? left.observers : left.consumers).empty())
+    if (subscribers_of({flow.key.kind, flow.key.channel}).consumers.empty())
       open.is_draining |= open.open_parcels > open.unordered_parcels;
   }
 }
@@ -215,29 +197,23 @@ void Distributor::count_outcome(Instant now, const Subscriber& responder,
 
 void Distributor::resume(Instant now, const node::Flow& flow) {
   const Subscribers subscribers = subscribers_of(flow.key);
-  const bool has_consumer = !subscribers.consumers.empty();
-  const auto& readers = has_consumer ? subscribers.consumers : subscribers.observers;
-  const node::Flow window = has_consumer ? flow : observer_window(flow);
+  const auto& [consumers, observers] = subscribers;
   const bool is_request = flow.key.kind == KcpStreamKind::kRequests;
   const auto is_ready = [&](const Subscriber* subscriber) {
     // Credit limits durable messages. Running ones must not keep the next from a free slot.
     const bool has_calls = is_request || job_flows_.contains(flow);
-    return has_capacity(*subscriber, window, has_calls ? kCallWindowBytes : kMessageWindowBytes);
+    return has_capacity(*subscriber, flow, has_calls ? kCallWindowBytes : kMessageWindowBytes);
   };
-  const auto state = flows_.find(window);
+  const auto state = flows_.find(flow);
   const bool is_draining = state != flows_.end() && state->second.is_draining;
   if (state != flows_.end()) state->second.is_blocked = false;
-  if (readers.empty()) return;
-  // Observers may miss copies, so only the messages that are lent to them apply backpressure.
-  const auto has_backpressure = [&] {
-    return has_consumer || (flows_.contains(window) && flows_.at(window).lent_parcels > 0);
-  };
-  while (!is_draining && (std::ranges::any_of(readers, is_ready) || !has_backpressure())) {
+  if (consumers.empty() && observers.empty()) return;
+  while (!is_draining && (consumers.empty() || std::ranges::any_of(consumers, is_ready))) {
     auto parcel = core_.receiver().take(now, flow.peer, flow.key.channel, flow.key.kind);
     if (!parcel) return;
     distribute(now, *std::move(parcel), subscribers);
   }
-  if (flows_.contains(window)) flows_.at(window).is_blocked = true;
+  if (flows_.contains(flow)) flows_.at(flow).is_blocked = true;
 }
 
 void Distributor::distribute(Instant now, node::IncomingParcel parcel,
@@ -247,24 +223,14 @@ void Distributor::distribute(Instant now, node::IncomingParcel parcel,
   if (parcel.is_request()) parcel.durable = {};
   if (parcel.durable && adopt_job(now, parcel)) return;
   const auto& [consumers, observers] = subscribers;
-  const bool is_published = parcel.is_transient && !parcel.is_call();
-  // Only observers are subscribed, and no consumer is expected. They confirm the message, or its
-  // sender would wait for Config::retain and then report it as undelivered.
-  if (consumers.empty() && !is_published && !core_.receiver().needs_consumer(parcel)) {
-    return deliver(now, {.parcel = parcel, .window = observer_window(parcel.flow), .is_lent = true},
-                   observers);
-  }
-  if (!observers.empty() && parcel.observed != parcel.kAll) {
+  if (!observers.empty() && !parcel.is_observed) {
     OpenParcel copy{.parcel = parcel, .window = observer_window(parcel.flow), .needs_ack = false};
     // An observer is subject to neither the order nor the count of deliveries.
     copy.parcel.durable = {parcel.durable.id, parcel.durable.deliveries};
     deliver(now, std::move(copy), observers);
-    parcel.observed = parcel.kAll;
+    parcel.is_observed = true;
   }
-  if (consumers.empty() && is_published) return core_.receiver().acknowledge(parcel);
   if (consumers.empty()) return core_.receiver().set_aside(now, std::move(parcel));
-  // The consumers get the whole parcel, including the messages that earlier observers have seen.
-  if (parcel.observed != parcel.kAll) parcel.observed = 0;
   auto candidates = consumers;
   if (parcel.durable && !narrow_for_job(now, parcel, candidates))
     return core_.receiver().reject(parcel, wire::MessageNack::Code::kOverloaded);
@@ -289,9 +255,7 @@ void Distributor::deliver(Instant now, OpenParcel next,
   const auto open = std::make_shared<OpenParcel>(std::move(next));
   const node::IncomingParcel& parcel = open->parcel;
   const node::Flow& window = open->window;
-  const ConstBytes data = window.key.stream == kObserverFlow
-                              ? wire::skip_messages(parcel.data, parcel.observed)
-                              : parcel.data;
+  const ConstBytes data = parcel.data;
   // Decided in advance, since the subscriptions of one program share its window.
   auto recipients = subscribers;
   std::erase_if(recipients, [&](Subscriber* subscriber) {
@@ -305,14 +269,12 @@ void Distributor::deliver(Instant now, OpenParcel next,
   // resume() takes a parcel only if some subscription has space, but that need not be the one that
   // was chosen for it. Copies and datagrams are not flow-controlled at all.
   if (recipients.empty()) {
-    if (open->is_lent) return core_.receiver().set_aside(now, parcel);
     if (open->needs_ack && parcel.is_call())
       core_.receiver().reject(parcel, wire::MessageNack::Code::kOverloaded);
     return;
   }
   open->is_incomplete = recipients.size() < subscribers.size();
   ++flows_[window].open_parcels;
-  if (open->is_lent) ++flows_[window].lent_parcels;
   if (parcel.durable && parcel.is_to_any()) ++flows_[window].unordered_parcels;
   // One subscriber's acknowledgment must not let the message expire for another.
   const bool may_expire = parcel.is_call() && open->needs_ack && recipients.size() == 1;
@@ -360,6 +322,15 @@ std::optional<node::IncomingParcel> Distributor::take_request(Instant now, Clien
   return std::move(open->parcel);
 }
 
+bool Distributor::report_failure(ClientId client, const HandlerFailed& command) {
+  const auto& deliveries = clients_[client].deliveries;
+  const auto it = deliveries.find(command.delivery);
+  if (it == deliveries.end()) return false;
+  const OpenParcel& open = *it->second.open;
+  if (open.needs_ack) core_.receiver().report_failure(open.parcel, command.reason, command.indexes);
+  return true;
+}
+
 bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   Client& state = clients_[client];
   const auto entry = state.deliveries.extract(command.delivery);
@@ -396,7 +367,6 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
 
   FlowState& flow_state = flows_.at(flow);
   const bool is_blocked = flow_state.is_blocked;
-  if (open.pending.empty() && open.is_lent) --flow_state.lent_parcels;
   if (open.pending.empty() && open.parcel.durable && open.parcel.is_to_any())
     --flow_state.unordered_parcels;
   if (open.pending.empty() && --flow_state.open_parcels == 0) flows_.erase(flow);
@@ -408,29 +378,10 @@ bool Distributor::settle(Instant now, ClientId client, const Settle& command) {
   return true;
 }
 
-// Whatever the observers have done, the parcel stays available to a consumer.
-void Distributor::finish_observed(Instant now, const OpenParcel& open) {
-  node::MessageReceiver& receiver = core_.receiver();
-  node::IncomingParcel parcel = open.parcel;
-  if (open.result.outcome == Outcome::kHandled) {
-    receiver.acknowledge(parcel);
-    parcel.is_confirmed = true;
-    if (parcel.is_call()) parcel.deadline = now + kTimeoutMax;  // its sender no longer waits
-  }
-  if (open.is_denied) return receiver.reject(parcel, wire::MessageNack::Code::kDenied);
-  if (open.result.outcome == Outcome::kDeclined && flows_.at(open.window).is_draining) {
-    if (!parcel.is_call()) parcel.observed += static_cast<std::uint32_t>(open.result.handled);
-    if (parcel.is_call() || parcel.observed < wire::count_messages(parcel.data))
-      return receiver.put_back(now, std::move(parcel));  // for the next observer too
-  }
-  receiver.set_aside(now, std::move(parcel));
-}
-
 void Distributor::send_ack(Instant now, const OpenParcel& open) {
   using Code = wire::MessageNack::Code;
   node::MessageReceiver& receiver = core_.receiver();
   const Outcome outcome = open.result.outcome;
-  if (open.is_lent) return finish_observed(now, open);
   if (outcome == Outcome::kHandled) ledger_.record_success(open.parcel);
   if (outcome == Outcome::kHandled) return receiver.acknowledge(open.parcel);
   if (outcome == Outcome::kFailed) return receiver.reject(open.parcel, Code::kHandlerFailed);

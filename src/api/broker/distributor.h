@@ -7,9 +7,7 @@
 // once all of its recipients have. A subscription that falls behind is told how much it has missed.
 //
 // The fastest consumer sets the rate. While none has window space for a flow, its parcels stay in
-// their KCP stream. Observers get copies, which affect neither the rate nor the outcome. Only where
-// no consumer is expected is an ordinary message *lent* to them: they confirm it, and the node
-// still holds it for a consumer.
+// their KCP stream. Observers get copies, which affect neither the rate nor the outcome.
 //
 // consumer_credit.cc implements what only concerns durable messages.
 #pragma once
@@ -43,6 +41,7 @@ class Distributor {
   // These return false if the client has violated the protocol.
   bool subscribe(Instant now, ClientId client, const Subscribe& command);
   bool settle(Instant now, ClientId client, const Settle& command);
+  bool report_failure(ClientId client, const HandlerFailed& command);
   void unsubscribe(Instant now, ClientId client, std::uint64_t subscription);
   void begin(Instant now, ClientId client, std::uint64_t delivery);
   void handle_alive(Instant now, ClientId client);
@@ -81,7 +80,6 @@ class Distributor {
     std::vector<ClientId> pending = {};  // once per delivery
     Settle result = {.outcome = Settle::Outcome::kDeclined};
     bool needs_ack = true;
-    bool is_lent = false;
     bool is_denied = false;
     bool is_canceled = false;
     bool is_incomplete = false;  // some subscription has not handled it
@@ -118,10 +116,9 @@ class Distributor {
   };
   struct FlowState {
     std::size_t open_parcels = 0;
-    std::size_t lent_parcels = 0;
     std::size_t unordered_parcels = 0;  // durable messages to `@any`
     bool is_blocked = false;            // more parcels may be waiting
-    // Set when the last consumer or observer leaves with parcels open. The flow then pauses until
+    // Set when the last consumer leaves with parcels open. The flow then pauses until
     // they are settled, so that the next subscriber gets the unhandled ones first.
     bool is_draining = false;
   };
@@ -143,12 +140,10 @@ class Distributor {
                      Settle::Outcome outcome);
   void resume(Instant now, const node::Flow& flow);
   void distribute(Instant now, node::IncomingParcel parcel, const Subscribers& subscribers);
-  void recall_from_observers(Instant now);
   void deliver(Instant now, OpenParcel next, const std::vector<Subscriber*>& subscribers);
   void deliver_datagram(Instant now, const node::DatagramReceived& datagram);
   void retract_denied(const node::AccessReduced& change);
   void cancel_requests(const node::RequestCanceled& canceled);
-  void finish_observed(Instant now, const OpenParcel& open);
   void send_ack(Instant now, const OpenParcel& open);
 
   bool is_stuck(const Subscriber& subscriber) const;

@@ -5,6 +5,7 @@
 
 #include "base/peer_spec.h"
 #include "base/problem_ids.h"
+#include "proto/wire/acknowledgement.h"
 
 namespace ginnel::broker {
 namespace {
@@ -40,6 +41,7 @@ auto fields(Is<Begin> auto& v) { return std::tie(v.delivery); }
 auto fields(Is<Settle> auto& v) {
   return std::tie(v.delivery, v.outcome, v.handled, v.running_time);
 }
+auto fields(Is<HandlerFailed> auto& v) { return std::tie(v.delivery, v.reason, v.indexes); }
 auto fields(Is<Alive> auto&) { return std::tie(); }
 auto fields(Is<Probe> auto&) { return std::tie(); }
 auto fields(Is<Recall> auto& v) { return std::tie(v.subscription, v.from, v.delivery); }
@@ -295,6 +297,9 @@ bool is_valid(const Subscribe& subscribe) {
   return is_valid_channel(topic.channel) && !(topic.is_observer && topic.is_requests()) &&
          topic.concurrency >= 1 && topic.concurrency <= kConcurrencyMax &&
          topic.max_running_time >= 0ns && topic.max_running_time <= kTimeoutMax;
+}
+bool is_valid(const HandlerFailed& failed) {
+  return failed.reason.size() <= wire::MessageFailed::kReasonBytesMax;
 }
 bool is_valid(const Deliver& delivery) {
   return delivery.offset <= delivery.buffer->size() &&

@@ -22,7 +22,7 @@ namespace ginnel::broker {
 
 // The client offers this range when it attaches, and the daemon chooses the highest common version.
 inline constexpr int kProtocolVersionMin = 6;
-inline constexpr int kProtocolVersion = 6;
+inline constexpr int kProtocolVersion = 7;
 inline constexpr std::size_t kPeerTextBytesMax = 255;
 // Per client.
 inline constexpr std::size_t kSubscriptionsMax = 16'384;
@@ -159,6 +159,13 @@ struct Settle {
   std::uint64_t handled = 0;  // the leading messages of a batch, to which `outcome` does not apply
   Nanoseconds running_time = {};  // of a durable message
 };
+// Precedes the Settle of a delivery whose handler has failed; see wire::MessageFailed.
+struct HandlerFailed {
+  static constexpr int kVersionMin = 7;
+  std::uint64_t delivery = 0;
+  std::string reason;
+  std::vector<std::uint32_t> indexes;
+};
 // Answers a Probe.
 struct Alive {};
 // Withdraws a Call, or releases its lock. Its result may already be on its way.
@@ -167,7 +174,7 @@ struct Cancel {
   bool let_expire = false;  // the holder may still be working
 };
 using Command = std::variant<Send, Call, Subscribe, Unsubscribe, Settle, Cancel, StreamCommand,
-                             Watch, Respond, Begin, Alive>;
+                             Watch, Respond, Begin, Alive, HandlerFailed>;
 
 // --- Notifications
 

@@ -189,7 +189,7 @@ TEST_F(CAbiTest, RejectedMessageBecomesADeadLetterDespiteAnObserver) {
   const ginnel_outbox_send_options with_id{sizeof with_id, 0, "17", nullptr};
   ASSERT_EQ(ginnel_await(ginnel_outbox_send(outbox, "solo", "jobs", "x", 1, &with_id), &error_),
             GINNEL_OK);
-  EXPECT_EQ(ginnel_await(ginnel_outbox_flush(outbox, 60'000), &error_), GINNEL_OK);
+  EXPECT_EQ(ginnel_await(ginnel_outbox_flush(outbox, 60'000), &error_), GINNEL_E_REPLY_FAILED);
   ginnel_future* future = ginnel_outbox_dead_letters(outbox, nullptr);
   const ginnel_result* result = ginnel_future_wait(future, 60'000);
   ASSERT_EQ(result->item_count, 1u);

@@ -71,15 +71,23 @@ const ginnel_batch* ginnel_inbox_take(ginnel_inbox* inbox) {
                  batch.channel.c_str(),
                  batch.id.c_str(),
                  batch.delivery_count,
-                 inbox->headers.empty() ? nullptr : inbox->headers.data()};
+                 inbox->headers.empty() ? nullptr : inbox->headers.data(),
+                 batch.wants_ack};
   return &inbox->view;
 }
 
 void ginnel_inbox_settle(ginnel_inbox* inbox, size_t seen, int failed) {
-  if (!inbox) return;
-  if (failed == GINNEL_INBOX_ABORTED) return inbox->inbox->settle(seen, Inbox::Outcome::kAborted);
-  if (failed == GINNEL_INBOX_REJECTED) return inbox->inbox->settle(seen, Inbox::Outcome::kRejected);
-  inbox->inbox->settle(seen, failed != 0 ? Inbox::Outcome::kFailed : Inbox::Outcome::kCompleted);
+  ginnel_inbox_settle_with_reason(inbox, seen, failed, nullptr);
+}
+
+void ginnel_inbox_settle_with_reason(ginnel_inbox* inbox, size_t seen, int failed,
+                                     const char* reason) {
+  using enum Inbox::Outcome;
+  const Inbox::Outcome outcome = failed == GINNEL_INBOX_ABORTED    ? kAborted
+                                 : failed == GINNEL_INBOX_REJECTED ? kRejected
+                                 : failed != 0                     ? kFailed
+                                                                   : kCompleted;
+  if (inbox) inbox->inbox->settle(seen, outcome, text_or_empty(reason));
 }
 
 ginnel_delivery* ginnel_inbox_defer(ginnel_inbox* inbox) {

@@ -134,6 +134,7 @@ Result<gossip::Memberlist, Error> create_member(const ginnel_memberlist_options&
   to.receive_buffer_bytes = from.receive_buffer_bytes;
   to.verify_incoming = from.accept_plaintext == 0;
   to.verify_outgoing = from.send_plaintext == 0;
+  to.insecure = from.insecure != 0;
   to.compress = from.no_compression == 0;
   to.require_node_names = from.require_node_names != 0;
   to.delegate_protocol = {from.delegate_protocol[0], from.delegate_protocol[1],

@@ -153,6 +153,11 @@ void ginnel_delivery_reject(ginnel_delivery* delivery) {
   if (delivery) delivery->delivery.reject();
 }
 
+void ginnel_delivery_fail(ginnel_delivery* delivery, int is_permanent, const char* reason) {
+  if (delivery && is_permanent != 0) delivery->delivery.reject(text_or_empty(reason));
+  if (delivery) delivery->delivery.fail(text_or_empty(reason));
+}
+
 void ginnel_delivery_decline(ginnel_delivery* delivery) {
   if (delivery) delivery->delivery.decline();
 }

@@ -32,7 +32,7 @@ class ExpiredView : public ginnel_expired {
 OutboxOptions to_outbox_options(const ginnel_outbox_options& options) {
   OutboxOptions out{.path = text_or_empty(options.path)};
   if (options.max_bytes != 0) out.max_bytes = options.max_bytes;
-  if (options.max_deliveries != 0) out.max_deliveries = options.max_deliveries;
+  out.max_deliveries = options.max_deliveries;
   if (options.on_expired) {
     out.on_expired = [handler = options.on_expired, user = options.user](const Expired& expired) {
       handler(user, new ExpiredView(expired));
@@ -117,6 +117,15 @@ ginnel_future* ginnel_outbox_remove_dead_letter(ginnel_outbox* outbox, const cha
 
 size_t ginnel_outbox_pending(const ginnel_outbox* outbox) {
   return outbox ? outbox->outbox.pending() : 0;
+}
+
+int64_t ginnel_outbox_oldest_age_ms(const ginnel_outbox* outbox) {
+  return outbox ? outbox->outbox.oldest_age().count() : 0;
+}
+
+int ginnel_outbox_last_error(const ginnel_outbox* outbox, ginnel_error* error) {
+  const auto last = outbox ? outbox->outbox.last_error() : std::nullopt;
+  return last ? set_error(error, *last) : GINNEL_OK;
 }
 
 ginnel_future* ginnel_outbox_close(ginnel_outbox* outbox) {

@@ -54,6 +54,17 @@ int ginnel_whois(ginnel_node* node, int fd, ginnel_identity_fn callback, void* u
       std::bind_front(report_identity, callback, user));
 }
 
+int ginnel_receive(ginnel_node* node, int fd, void* buffer, size_t size, size_t* received,
+                   ginnel_error* error) {
+  return call(
+      buffer && received, error,
+      [&] {
+        return ginnel::receive(fd, {static_cast<std::byte*>(buffer), size},
+                               node ? &node->node : nullptr);
+      },
+      [&](std::size_t count) { *received = count; });
+}
+
 int ginnel_whois_address(ginnel_node* node, const char* address, ginnel_identity_fn callback,
                          void* user, ginnel_error* error) {
   return call(

@@ -2,6 +2,7 @@
 
 #include <ginnel/node.h>
 
+#include "base/name_pattern.h"
 #include "base/peer_spec.h"
 #include "base/problem_ids.h"
 #include "node/core/reserved_channels.h"
@@ -25,6 +26,11 @@ std::optional<Error> check_arguments(std::string_view peer, std::string_view cha
   if (bytes > wire::kMessageBytesMax)
     return Error{Errc::kTooLarge, "message exceeds 16 MiB", "send it on a stream instead"};
   return std::nullopt;
+}
+
+std::optional<Error> check_pattern(std::string_view pattern) {
+  if (auto error = check_arguments({}, pattern, 0)) return error;
+  return check_wildcards(pattern);
 }
 
 Error prefix_destination_error() {
@@ -215,18 +221,20 @@ void Client::lock(broker::Call call, CallTable::LockDone done, Lock::OnLost on_l
 
 Result<std::unique_ptr<Inbox>, Error> Client::open_inbox(const broker::Topic& topic,
                                                          Inbox::ReadyFn ready) {
-  if (auto error = check_arguments({}, topic.channel, 0)) return Fail(*std::move(error));
+  if (auto error = check_pattern(topic.channel)) return Fail(*std::move(error));
   auto inbox = in_->open_inbox(topic, std::move(ready));
   (void)query({});
   return inbox;
 }
 
 Subscription Client::subscribe(const broker::Topic& topic, Listener<Message>::Handler handler) {
-  if (auto error = check_arguments({}, topic.channel, 0)) return Subscription(*std::move(error));
+  if (auto error = check_pattern(topic.channel)) return Subscription(*std::move(error));
   return confirm(in_->subscribe(topic, std::move(handler)));
 }
 
 Subscription Client::listen(std::string_view channel, Listener<Stream>::Handler handler) {
+  if (channel.ends_with('*') || check_wildcards(channel))
+    return Subscription(Error{Errc::kUsage, "a stream's channel cannot have wildcards", ""});
   if (auto error = check_arguments({}, channel, 0)) return Subscription(*std::move(error));
   return confirm(streams_->listen(channel, std::move(handler), StreamTable::Thread::kHandler));
 }
@@ -237,7 +245,7 @@ Subscription Client::watch_events(WatchTable::Kind kind,
 }
 
 Subscription Client::watch_queries(std::string_view pattern, Listener<Request>::Handler handler) {
-  if (auto error = check_arguments({}, pattern, 0)) return Subscription(*std::move(error));
+  if (auto error = check_pattern(pattern)) return Subscription(*std::move(error));
   return confirm(watches_->watch_queries(pattern, std::move(handler)));
 }
 

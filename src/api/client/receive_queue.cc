@@ -1,5 +1,7 @@
 #include "api/client/receive_queue.h"
 
+#include "proto/wire/acknowledgement.h"
+
 namespace ginnel::api {
 namespace {
 
@@ -63,6 +65,8 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     if (is_answered_) return;
     if (totals_->is_closed && !delivery.is_call)
       totals_->unhandled += wire::count_messages(rest_) + declined_;
+    if (!failed_.empty() && !(delivery.is_call && reason_.empty()))
+      out_->push(broker::HandlerFailed{delivery.delivery, reason_, failed_}, connection_);
     const Nanoseconds running_time = slots_ ? slots_->executor->now() - started_at_ : 0ns;
     out_->push(broker::Settle{delivery.delivery, outcome(), std::min(handled_, first_declined_),
                               running_time},
@@ -122,12 +126,14 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     executor.run_posted();
     executor.call([] {});
   }
-  void settle(std::uint32_t index, Delivery::Outcome outcome) override {
+  void settle(std::uint32_t index, Delivery::Outcome outcome, std::string_view reason) override {
     if (outcome == Delivery::Outcome::kCompleted) return;
     const std::lock_guard lock(mutex_);
-    has_failed_ |= outcome == Delivery::Outcome::kFailed;
     is_rejected_ |= outcome == Delivery::Outcome::kRejected;
-    if (outcome == Delivery::Outcome::kFailed || outcome == Delivery::Outcome::kRejected) return;
+    if (outcome == Delivery::Outcome::kFailed || outcome == Delivery::Outcome::kRejected) {
+      if (reason_.empty()) reason_ = reason.substr(0, wire::MessageFailed::kReasonBytesMax);
+      return failed_.push_back(index);
+    }
     first_declined_ = std::min(first_declined_, index);
     has_aborted_ |= outcome == Delivery::Outcome::kAborted;
     if (outcome == Delivery::Outcome::kDeclined) ++declined_;
@@ -157,7 +163,7 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
     if (declined_ > 0 && first_declined_ + declined_ != handled_) return Outcome::kAborted;
     if (declined_ > 0 || has_next()) return Outcome::kDeclined;
     if (delivery.is_call && is_rejected_) return Outcome::kRejected;
-    return delivery.is_call && has_failed_ ? Outcome::kFailed : Outcome::kHandled;
+    return delivery.is_call && !failed_.empty() ? Outcome::kFailed : Outcome::kHandled;
   }
 
   Executor& executor_;  // kept alive by out_
@@ -174,7 +180,8 @@ class ReceiveQueue::Incoming final : public Delivery::Batch {
   std::mutex mutex_;  // guards the members below
   std::uint32_t first_declined_ = UINT32_MAX;
   std::uint32_t declined_ = 0;
-  bool has_failed_ = false;
+  std::vector<std::uint32_t> failed_;  // or rejected
+  std::string reason_;
   bool has_aborted_ = false;
   bool is_rejected_ = false;
 };
@@ -463,7 +470,7 @@ bool ReceiveQueue::deliver_messages(Subscriber& subscriber,
                 delivery.is_call, delivery.durable.id, delivery.durable.deliveries + 1,
                 incoming->next_headers()));
     if (result == HandlerResult::kCanceled) return true;
-    if (result == HandlerResult::kThrew) defer().fail();
+    if (result == HandlerResult::kThrew) defer().fail(subscriber.listener->exception_text());
     incoming->advance();
   } while (incoming->has_next() && !totals_->is_closed && executor_->now() < start + kHandlerSlice);
   return !incoming->has_next();
@@ -509,7 +516,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
         subscription_(std::move(subscription)) {}
   ~InboxImpl() override {
     cancel();
-    settle(SIZE_MAX, Outcome::kFailed);
+    finish(SIZE_MAX, SIZE_MAX, Outcome::kFailed, {});
   }
 
   std::optional<Batch> take() override {
@@ -528,29 +535,15 @@ class ReceiveQueue::InboxImpl final : public Inbox {
     return batch;
   }
 
-  void settle(std::size_t seen, Outcome outcome) override {
-    if (queue_->executor_->is_forked()) return;
-    Guard lock(queue_->mutex_);
-    seen = std::min(seen, taken_messages_);
-    for (const auto& incoming : taken_) {
-      if (seen == 0) break;
-      if (outcome == Outcome::kFailed) incoming->settle(0, Delivery::Outcome::kFailed);
-      if (outcome == Outcome::kRejected) incoming->settle(0, Delivery::Outcome::kRejected);
-      for (; seen > 0 && incoming->has_next(); --seen) incoming->advance();
-      const bool is_aborted = seen == 0 && outcome == Outcome::kAborted;
-      if (is_aborted) incoming->abort_last();
-      if (is_aborted || !incoming->has_next()) subscriber_->pop();
-    }
-    if (!taken_.empty()) subscriber_->finish_messages(queue_->executor_->now(), *taken_.front());
-    taken_.clear();
-    queue_->schedule(lock, subscriber_);
+  void settle(std::size_t seen, Outcome outcome, std::string_view reason) override {
+    finish(seen, 1, outcome, reason);
   }
 
   Delivery defer() override {
     if (queue_->executor_->is_forked() || taken_.empty()) return {};
     has_deferred_ = true;
     Delivery first(taken_.front(), taken_.front()->next_index());
-    settle(1, Outcome::kCompleted);
+    settle(1, Outcome::kCompleted, {});
     return first;
   }
 
@@ -565,6 +558,29 @@ class ReceiveQueue::InboxImpl final : public Inbox {
   std::uint64_t missed() const override { return *subscriber_->missed; }
 
  private:
+  // A failure applies to the last `affected` of the seen messages.
+  void finish(std::size_t seen, std::size_t affected, Outcome outcome, std::string_view reason) {
+    if (queue_->executor_->is_forked()) return;
+    Guard lock(queue_->mutex_);
+    seen = std::min(seen, taken_messages_);
+    const auto result = outcome == Outcome::kFailed     ? Delivery::Outcome::kFailed
+                        : outcome == Outcome::kRejected ? Delivery::Outcome::kRejected
+                                                        : Delivery::Outcome::kCompleted;
+    for (const auto& incoming : taken_) {
+      if (seen == 0) break;
+      for (; seen > 0 && incoming->has_next(); --seen) {
+        if (seen <= affected) incoming->settle(incoming->next_index(), result, reason);
+        incoming->advance();
+      }
+      const bool is_aborted = seen == 0 && outcome == Outcome::kAborted;
+      if (is_aborted) incoming->abort_last();
+      if (is_aborted || !incoming->has_next()) subscriber_->pop();
+    }
+    if (!taken_.empty()) subscriber_->finish_messages(queue_->executor_->now(), *taken_.front());
+    taken_.clear();
+    queue_->schedule(lock, subscriber_);
+  }
+
   Batch copy_batch(const Queue& deliveries) {
     const broker::Deliver& first = deliveries.front()->delivery;
     Batch batch{first.from,
@@ -574,6 +590,7 @@ class ReceiveQueue::InboxImpl final : public Inbox {
                 {},
                 {},
                 first.durable.deliveries + 1};
+    batch.wants_ack = first.is_call;
     std::size_t header_bytes = 0;
     const auto append = [&](ConstBytes message, std::string_view headers) {
       if (!headers.empty()) {

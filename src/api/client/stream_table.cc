@@ -438,7 +438,8 @@ void StreamTable::abort(const Error& reason) {
 
 void StreamTable::record_undelivered(State& stream, const Error& reason) {
   if (std::exchange(stream.is_outcome_known, true)) return;
-  if (stream.is_socket && reason.code != Errc::kClosed) return;
+  if (stream.is_socket && (reason.code != Errc::kClosed || stream.acknowledged >= stream.out.bytes))
+    return;
   ++losses_.undelivered;
   last_failure_ = reason;
   if (stream.is_error_seen) return;

@@ -75,8 +75,9 @@ struct AdminCaller {
          doc::PolicyFileRequest{.toml = x.toml, .trial = admin_duration(x.trial)});
   }
 
-  void operator()(const AdminRequest::ConfirmPolicy&) const {
-    post("/v1/policy/confirm", &AdminApi::sign<admin::confirm_policy>, doc::PolicyIdRequest());
+  void operator()(const AdminRequest::ConfirmPolicy& x) const {
+    post("/v1/policy/confirm", &AdminApi::sign<admin::confirm_policy>,
+         doc::PolicyIdRequest{.id = x.id});
   }
 
   void operator()(const AdminRequest::RollbackPolicy& x) const {
@@ -124,7 +125,13 @@ void run_embedded(admin::AdminApi& api, const AdminCall& call, const admin::Admi
 
 void run_admin_request(const AdminRequest& request, const AdminTransport& send,
                        const AdminDone& done) {
-  const auto extract_text = [done](const admin::Response& response) {
+  const bool is_apply = std::holds_alternative<AdminRequest::ApplyPolicy>(request.action);
+  const auto extract_text = [done, is_apply](const admin::Response& response) {
+    if (is_apply) {
+      const auto change = doc::decode_response<doc::PolicyChange>(response);
+      if (!change) return done(Fail(change.error()));
+      return done(change->policy.id);
+    }
     const auto texts = doc::decode_response<AdminTexts>(response);
     if (!texts) return done(Fail(texts.error()));
     done(texts->token.value_or(texts->diff.value_or(texts->toml)));

@@ -1,5 +1,7 @@
 #include "api/daemon_client/broker_connection.h"
 
+#include <charconv>
+
 #include <ginnel/remedy.h>
 
 #include "base/problem_ids.h"
@@ -67,8 +69,11 @@ Result<void, Error> BrokerConnection::connect() {
 Result<void, Error> BrokerConnection::send() {
   if (!socket_->send()) return Fail(connection_lost_error());
   if (is_upgraded_ && socket_->unsent() == 0) {
-    for (const broker::Command& command : client_.outgoing()->take())
-      broker::append_frame(socket_->output(), command);
+    for (const broker::Command& command : client_.outgoing()->take()) {
+      if (version_ >= broker::HandlerFailed::kVersionMin ||
+          !std::holds_alternative<broker::HandlerFailed>(command))
+        broker::append_frame(socket_->output(), command);
+    }
     if (!socket_->send()) return Fail(connection_lost_error());
   }
   events_.set_interest(socket_->fd(), {.read = true, .write = socket_->unsent() > 0});
@@ -93,6 +98,8 @@ Result<void, Error> BrokerConnection::read_upgrade(ConstBytes& input) {
   if (const auto head = http::parse_response_head(text); head && head->status == 101) {
     input = input.subspan(text.find("\r\n\r\n") + 4);
     is_upgraded_ = true;
+    const std::string_view version = head->field("Ginnel-Version").value_or("");
+    std::from_chars(version.data(), version.data() + version.size(), version_);
     return {};
   }
   local_api::ResponseReader reader;

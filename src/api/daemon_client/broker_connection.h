@@ -35,6 +35,7 @@ class BrokerConnection {
   const io::Alarm tick_;
   std::optional<local_api::BufferedSocket> socket_;
   bool is_upgraded_ = false;
+  int version_ = 0;  // that the daemon has chosen
 };
 
 }  // namespace ginnel::api

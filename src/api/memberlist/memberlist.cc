@@ -4,6 +4,7 @@
 #include "api/memberlist/memberlist_impl.h"
 #include "api/memberlist/memberlist_options.h"
 #include "base/host_port.h"
+#include "base/name_pattern.h"
 #include "base/problems.h"
 #include "gossip/drop_error.h"
 #include "io/resolve.h"
@@ -277,6 +278,7 @@ Subscription Memberlist::on_query(std::string_view name,
                                   std::function<void(const Request&)> handler) {
   if (name.empty() || !handler)
     return Subscription(Error{Errc::kUsage, "on_query: needs a name and a handler", ""});
+  if (auto error = check_wildcards(name)) return Subscription(*std::move(error));
   return impl_->on_query(name, std::move(handler));
 }
 

@@ -6,6 +6,7 @@
 #include "api/threads/threaded_executor.h"
 #include "base/printable.h"
 #include "gossip/drop_error.h"
+#include "gossip/exposure.h"
 #include "gossip/member_engine.h"
 #include "gossip/warning_text.h"
 #include "io/clock.h"
@@ -75,6 +76,12 @@ Result<void, Error> MemberlistImpl::open(MemberlistOptions options) {
   } else {
     const auto bind = parse_endpoint(options.bind, "bind", swim::kDefaultPort);
     if (!bind) return Fail(bind.error());
+    if (keys->empty() && !options.insecure) {
+      if (auto closed = check_keyless_bind(
+              *bind, "set keys, bind to 127.0.0.1, or set insecure on a trusted network");
+          !closed)
+        return closed;
+    }
     const auto advertise = advertise_endpoint(options, *bind);
     if (!advertise) return Fail(advertise.error());
     config->swim.advertise = *advertise;

@@ -119,7 +119,8 @@ class Model final : private Storage {
 
   const TemporaryFile file;
   Rng rng;
-  Scheduler::Options options{.bytes_max = 1 << 30, .reports_expiry = true};
+  Scheduler::Options options{
+      .bytes_max = 1 << 30, .reports_expiry = true, .deliveries_max = UINT32_MAX};
   Instant now;
   Nanoseconds wall_offset = 24h * 365 * 50;
   bool may_expire_early = false;
@@ -386,6 +387,18 @@ TEST(OutboxModel, FailingMessageBacksOffAndDelaysOnlyAnOrderedDestination) {
     poison.effect = Effect::kNone;
     model.run(kRedeliveryDelayMax + 1s);
     EXPECT_EQ(model.pending(), 0u);
+  }
+}
+
+TEST(OutboxModel, ByDefaultOnlyAJobIsGivenUp) {
+  for (const auto& [peer, pending] : {std::pair("a", 1u), {"@any", 0u}}) {
+    Model model;
+    model.options.deliveries_max = 0;
+    model.restart();
+    model.receivers["a"] = {};
+    model.records.at(model.send(peer).value()).effect = Effect::kThrow;
+    model.run(2h);
+    EXPECT_EQ(model.pending(), pending);
   }
 }
 

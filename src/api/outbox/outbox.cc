@@ -42,8 +42,6 @@ Result<Outbox, Error> open_outbox_of(api::Backend& backend, const OutboxOptions&
     return Fail(Error{Errc::kUsage, "an attached or ephemeral node has no default outbox",
                       "pass the path of a file"});
   }
-  if (options.max_deliveries == 0)
-    return Fail(Error{Errc::kUsage, "max_deliveries must be positive", ""});
   const auto key = io::entropy();
   if (!key) return Fail(key.error());
   const auto path =
@@ -119,6 +117,14 @@ Future<Result<void, Error>> Outbox::flush(std::chrono::nanoseconds timeout) {
 }
 
 std::size_t Outbox::pending() const { return worker_ ? worker_->pending() : 0; }
+
+std::chrono::milliseconds Outbox::oldest_age() const {
+  return worker_ ? worker_->oldest_age() : 0ms;
+}
+
+std::optional<Error> Outbox::last_error() const {
+  return worker_ ? worker_->last_error() : std::nullopt;
+}
 
 Future<Result<void, Error>> Outbox::close() {
   const auto worker = worker_;

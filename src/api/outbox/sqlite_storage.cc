@@ -108,10 +108,12 @@ Result<void, Error> SqliteStorage::recover() {
   if (db_.next_row()) {
     if (db_.integer(2) != checksum({db_.integer(0), db_.integer(1)})) return Fail(corrupt_error());
     recovered_.clock = {Age(db_.integer(0)), Age(db_.integer(1))};
+    committed_at_ = recovered_.clock->age;
   }
+  find_oldest(usage_);
   db_.query("SELECT * FROM messages ORDER BY sequence");
   visit_rows([this](const Entry& entry) {
-    if (usage_.messages++ == 0) usage_.oldest = entry.sequence;
+    ++usage_.messages;
     usage_.bytes += entry.cost();
     recovered_.destinations.insert(entry.to);
     recovered_.newest = entry.sequence;
@@ -157,6 +159,7 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
     if (auto reserved = reserve_journal(); !reserved) return reserved;
   }
   Usage usage = usage_;
+  committed_at_ = clock.age;
   db_.execute("BEGIN IMMEDIATE");
   for (const auto& [sequence, cost] : removed) {
     db_.execute("DELETE FROM messages WHERE sequence = ?", {sequence});
@@ -165,10 +168,10 @@ Result<void, Error> SqliteStorage::commit(std::span<const Entry> added, const Co
     usage.bytes -= cost;
   }
   for (const Entry& entry : added) {
-    db_.execute(
-        "INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, x'', ?, ?)",
-        {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel), bytes_of(entry.id),
-         entry.expires.count(), checksum(entry), entry.data, bytes_of(entry.headers)});
+    db_.execute("INSERT INTO messages VALUES (?, ?, ?, ?, ?, ?, 0, ?, ?, ?)",
+                {entry.sequence, bytes_of(entry.to.peer), bytes_of(entry.to.channel),
+                 bytes_of(entry.id), entry.expires.count(), checksum(entry), clock.age.count(),
+                 entry.data, bytes_of(entry.headers)});
     ++usage.messages;
     usage.bytes += entry.cost();
   }
@@ -218,9 +221,9 @@ Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::strin
   db_.execute("BEGIN IMMEDIATE");
   for (const auto& [sequence, sum] : retried) {
     db_.execute(
-        "INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, x'', data, "
+        "INSERT INTO messages SELECT sequence, peer, channel, id, ?, ?, 0, ?, data, "
         "headers FROM dead_letters WHERE sequence = ?",
-        {kNever.count(), sum, sequence});
+        {kNever.count(), sum, committed_at_.count(), sequence});
     ++usage.messages;
   }
   db_.execute("DELETE FROM dead_letters WHERE id = ?", {bytes_of(id)});
@@ -228,9 +231,17 @@ Result<std::vector<Entry>, Error> SqliteStorage::release_dead_letters(std::strin
   return released;
 }
 
-Result<void, Error> SqliteStorage::finish_transaction(Usage usage) {
-  db_.query("SELECT sequence FROM messages ORDER BY sequence LIMIT 1");
+// Only a dead letter has a reason, so in `messages` that column has the Age at which the message
+// was stored. State from 0.5 and earlier: it is empty, and the last commit stands in for it.
+void SqliteStorage::find_oldest(Usage& usage) {
+  db_.query("SELECT sequence, iif(reason = x'', ?, reason) FROM messages ORDER BY sequence LIMIT 1",
+            {recovered_.clock.value_or(ClockReading()).age.count()});
   usage.oldest = db_.next_row() ? std::optional(db_.integer(0)) : std::nullopt;
+  if (usage.oldest) usage.oldest_stored_at = Age(db_.integer(1));
+}
+
+Result<void, Error> SqliteStorage::finish_transaction(Usage usage) {
+  find_oldest(usage);
   db_.execute("COMMIT");
   if (db_.ok()) {
     usage_ = usage;

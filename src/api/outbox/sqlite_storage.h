@@ -33,6 +33,7 @@ class SqliteStorage final : public Storage {
   Result<void, Error> reserve_journal();
   Result<void, Error> finish_transaction(Usage usage);
   void add_header_columns();
+  void find_oldest(Usage& usage);
   void visit_rows(const Visitor& visit);
   Error corrupt_error() const;
   Error database_error(const std::string& operation) const;
@@ -42,6 +43,7 @@ class SqliteStorage final : public Storage {
   const io::ForkGuard fork_guard_;  // keeps a child from holding the lock
   store::SqliteConnection db_;
   bool has_reserve_ = false;
+  Age committed_at_{};
   Recovered recovered_;
   Usage usage_;
   std::optional<Error> failure_;

@@ -1,5 +1,7 @@
 #include "api/outbox/worker.h"
 
+#include <format>
+
 #include "api/outbox/attempt_call.h"
 #include "base/peer_spec.h"
 #include "io/clock.h"
@@ -10,6 +12,8 @@ namespace {
 
 // Limits how long a suspend of the host or a step of the wall clock goes unnoticed.
 constexpr Nanoseconds kWorkerSleepMax = 5s;
+// A backlog is logged at this age, and whenever that has doubled.
+constexpr Nanoseconds kBacklogWarningAge = 5min;
 
 }  // namespace
 
@@ -23,7 +27,7 @@ struct OutboxWorker::Report final : Delivery::Batch {
     worker->feedback_.reports.emplace_back(sequence, !failed);
     worker->has_input_.notify_one();
   }
-  void settle(std::uint32_t, Delivery::Outcome outcome) override {
+  void settle(std::uint32_t, Delivery::Outcome outcome, std::string_view) override {
     if (outcome != Delivery::Outcome::kCompleted) failed = true;
   }
 
@@ -43,14 +47,15 @@ OutboxWorker::OutboxWorker(Backend& backend, const OutboxOptions& options)
 
 void OutboxWorker::start(std::unique_ptr<outbox::Storage> storage, Rng rng) {
   next_sequence_ = outbox::first_sequence(storage->recovered(), rng);
-  oldest_ = storage->usage().oldest.value_or(next_sequence_);
-  pending_ = storage->usage().messages;
-  thread_ = io::thread_without_signals(
-      [self = shared_from_this(), owned = std::move(storage), random = std::move(rng)]() mutable {
-        self->run(*owned, std::move(random));
-        owned.reset();
-        self->finish();
-      });
+  auto scheduler = std::make_unique<outbox::Scheduler>(io::now(), io::wall(), *storage, options_,
+                                                       std::move(rng));
+  publish(*storage, *scheduler, next_sequence_);
+  thread_ = io::thread_without_signals([self = shared_from_this(), owned = std::move(storage),
+                                        owned_scheduler = std::move(scheduler)]() mutable {
+    self->run(*owned, *owned_scheduler);
+    owned.reset();
+    self->finish();
+  });
 }
 
 // --- Application threads
@@ -103,24 +108,49 @@ void OutboxWorker::flush(Nanoseconds timeout, ResultCallback<void> done, const C
   if (executor_->is_forked()) return done(Fail(outbox_closed_error()));
   std::unique_lock lock(mutex_);
   const Sequence end = next_sequence_;
+  const std::uint64_t known = flushed_dead_letters_;
   lock.unlock();
   executor_->retry(timeout, token,
-                   [self = shared_from_this(), end, done = std::move(done)](bool is_last) {
-                     const auto result = self->flush_result(end);
+                   [self = shared_from_this(), end, known, done = std::move(done)](bool is_last) {
+                     const auto result = self->flush_result(end, known);
                      if (!is_last && !result && result.error().code == Errc::kTimeout) return false;
                      done(result);
                      return true;
                    });
 }
 
-Result<void, Error> OutboxWorker::flush_result(Sequence end) {
+Result<void, Error> OutboxWorker::flush_result(Sequence end, std::uint64_t known) {
   const std::lock_guard lock(mutex_);
   if (failure_) return Fail(*failure_);
   if (is_closed_) return Fail(outbox_closed_error());
-  if (oldest_ >= end) return {};
-  std::string text = "messages remain in the outbox";
-  if (last_error_) text += ": " + last_error_->text;
-  return Fail(Error{Errc::kTimeout, text, "they stay stored and are retried"});
+  if (oldest_ < end)
+    return Fail(Error{Errc::kTimeout, describe_backlog(), "they stay stored and are retried"});
+  if (abandoned_.count == known) return {};
+  if (abandoned_.newest < end) flushed_dead_letters_ = abandoned_.count;  // else the next fails too
+  return Fail(Error{Errc::kReplyFailed,
+                    std::format("new dead letters: {}; the last ended with {}",
+                                abandoned_.count - known, abandoned_.last_reason),
+                    "they stay stored; list them, and retry or remove them"});
+}
+
+std::string OutboxWorker::describe_backlog() const {
+  const Instant now = io::now();
+  return std::format("messages remain in the outbox, the oldest for {} s{}",
+                     (now - oldest_stored_at_.value_or(now)) / 1s,
+                     last_error_ ? ": " + last_error_->text : "");
+}
+
+outbox::Age OutboxWorker::oldest_age() {
+  if (executor_->is_forked()) return {};
+  const std::lock_guard lock(mutex_);
+  if (!oldest_stored_at_) return {};
+  return std::max(std::chrono::floor<outbox::Age>(io::now() - *oldest_stored_at_), 0ms);
+}
+
+std::optional<Error> OutboxWorker::last_error() {
+  if (executor_->is_forked()) return outbox_closed_error();
+  const std::lock_guard lock(mutex_);
+  return failure_ ? failure_ : last_error_;
 }
 
 void OutboxWorker::stop(ResultCallback<void> done) {
@@ -143,8 +173,7 @@ void OutboxWorker::close() {
 
 // --- Worker thread
 
-void OutboxWorker::run(outbox::Storage& storage, Rng rng) {
-  outbox::Scheduler scheduler(io::now(), io::wall(), storage, options_, std::move(rng));
+void OutboxWorker::run(outbox::Storage& storage, outbox::Scheduler& scheduler) {
   for (bool is_last = false; !is_last;) {
     Input input = wait_for_input(scheduler.next_timeout());
     is_last = input.is_last;
@@ -223,13 +252,22 @@ void OutboxWorker::publish(const outbox::Storage& storage, const outbox::Schedul
   const std::lock_guard lock(mutex_);
   pending_ = storage.usage().messages;
   oldest_ = storage.usage().oldest.value_or(next_sequence);
+  oldest_stored_at_ = scheduler.oldest_stored_at();
   last_error_ = scheduler.last_error();
+  abandoned_ = scheduler.abandoned();
   const auto warn = [this](const std::string& text) {
     executor_->post([executor = executor_, text] { executor->warn(text); });
   };
   const std::size_t dead_letters = storage.usage().dead_letters;
   if (std::exchange(dead_letters_, dead_letters) < dead_letters)
     warn("dead letters in the outbox: " + std::to_string(dead_letters));
+  if (dead_letters == 0) flushed_dead_letters_ = abandoned_.count;
+  const Nanoseconds age = oldest_stored_at_ ? io::now() - *oldest_stored_at_ : 0ns;
+  if (age < kBacklogWarningAge) warned_age_ = 0ns;
+  if (last_error_ && age >= std::max(kBacklogWarningAge, 2 * warned_age_)) {
+    warned_age_ = age;
+    warn(describe_backlog());
+  }
   if (failure_ || !storage.failure()) return;
   failure_ = storage.failure();
   warn("E_FILE: the outbox has stopped: " + failure_->text);

@@ -45,6 +45,8 @@ class OutboxWorker final : public Backend::Dependent,
   }
   void flush(Nanoseconds timeout, ResultCallback<void> done, const CancelToken& token);
   std::size_t pending() const { return pending_; }
+  outbox::Age oldest_age();
+  std::optional<Error> last_error();
   // Calls `done`, which is like Done, once the file has been released.
   void stop(ResultCallback<void> done);
   // Like stop(), but waits for the thread.
@@ -72,11 +74,13 @@ class OutboxWorker final : public Backend::Dependent,
   };
 
   bool post(Task task);
-  // kTimeout while a message before `end` is stored.
-  Result<void, Error> flush_result(Sequence end);
+  // kTimeout while a message before `end` is stored. `known` is flushed_dead_letters_ at the start.
+  Result<void, Error> flush_result(Sequence end, std::uint64_t known);
+  // Needs the mutex.
+  std::string describe_backlog() const;
 
   // --- Worker thread
-  void run(outbox::Storage& storage, Rng rng);
+  void run(outbox::Storage& storage, outbox::Scheduler& scheduler);
   void finish();
   Input wait_for_input(std::optional<Instant> deadline);
   void hand_out(outbox::Scheduler& scheduler);
@@ -109,6 +113,10 @@ class OutboxWorker final : public Backend::Dependent,
   std::size_t dead_letters_ = 0;
   Sequence next_sequence_ = 0;
   Sequence oldest_ = 0;  // all earlier messages have left the outbox
+  std::optional<Instant> oldest_stored_at_;
+  Nanoseconds warned_age_{};
+  outbox::Scheduler::Abandoned abandoned_;
+  std::uint64_t flushed_dead_letters_ = 0;  // those of abandoned_ that the application knows of
   std::optional<Error> last_error_;
   std::optional<Error> failure_;  // of the storage
   bool is_closed_ = false;

@@ -1,5 +1,6 @@
 // A node's sockets are served on its I/O thread. That needs no further thread, works with an
 // external loop, and closes the bridge's descriptors in a forked child.
+#include <sys/socket.h>
 #include <charconv>
 #include <list>
 
@@ -429,6 +430,22 @@ Result<PeerIdentity, Error> whois(int accepted_socket) {
   }
   if (answer->empty()) return Fail(api::not_a_peer_error());
   return broker::parse_call_data<PeerIdentity>(*answer);
+}
+
+Result<std::size_t, Error> receive(int accepted_socket, std::span<std::byte> buffer, Node* node) {
+  if (buffer.empty()) return Fail(Error{Errc::kUsage, "the buffer is empty", ""});
+  ssize_t size = 0;
+  do {
+    size = ::recv(accepted_socket, buffer.data(), buffer.size(), 0);
+  } while (size < 0 && errno == EINTR);
+  if (size < 0) {
+    const int number = errno;
+    return Fail(Error{number == EAGAIN ? Errc::kWouldBlock : Errc::kUnreachable,
+                      "receive: " + io::errno_text(number), ""});
+  }
+  if (size == 0 && !(node ? node->whois(accepted_socket) : whois(accepted_socket)))
+    return Fail(Error{Errc::kUnreachable, "the connection was cut, or its node has closed", ""});
+  return static_cast<std::size_t>(size);
 }
 
 }  // namespace ginnel

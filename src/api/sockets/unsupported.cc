@@ -25,5 +25,8 @@ Future<Result<Socket, Error>> Node::dial(const PeerRef&, std::uint16_t, Nanoseco
 Result<PeerIdentity, Error> Node::whois(std::string_view) { return Fail(unsupported_error()); }
 Result<PeerIdentity, Error> Node::whois(int) { return Fail(unsupported_error()); }
 Result<PeerIdentity, Error> whois(int) { return Fail(unsupported_error()); }
+Result<std::size_t, Error> receive(int, std::span<std::byte>, Node*) {
+  return Fail(unsupported_error());
+}
 
 }  // namespace ginnel

@@ -62,6 +62,8 @@ std::string offboarded_text(const doc::Offboarded& result) {
                     names_line(result.nodes, "revoked nodes") +
                     names_line(result.wg_clients, "WireGuard clients that lost access") +
                     names_line(result.tokens, "canceled tokens");
+  if (result.nodes.empty() && result.wg_clients.empty() && result.tokens.empty())
+    out += "that owner had no devices or tokens; check that the name is correct\n";
   for (const std::string& id : result.open_tokens)
     out +=
         "warning: one of these nodes joined with another token, which is still valid: `ginnel "
@@ -181,7 +183,7 @@ std::vector<Command> revoke_commands() {
              .flags = {{.name = "--retire",
                         .description = "it was not stolen: unlist a peer and free its name, or "
                                        "confirm all nodes of a hub"},
-                       {.name = "--yes", .description = "proceed for a hub, a gateway or a router"},
+                       {.name = "--yes", .description = "proceed for a node that others depend on"},
                        {.name = "--admit",
                         .description =
                             "with --retire, confirm the unconfirmed nodes of a revoked hub"},
@@ -191,9 +193,8 @@ std::vector<Command> revoke_commands() {
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable},
        .run = run_revoke,
        .notes =
-           "Checks all names before it revokes any. For a hub, a gateway or a router, it only "
-           "shows "
-           "the consequences unless --yes is given. "
+           "Checks all names before it revokes any. For a hub, gateway, router, witness or admin's "
+           "node, it only shows the consequences unless --yes is given. "
            "A revoked machine can rejoin under a new identity if it has a valid token. This "
            "command warns if its token is still valid; cancel it with `ginnel invite --cancel ID`. "
            "Reusing its name takes `ginnel invite --name NAME`. Revoking a hub leaves the nodes "

@@ -3,6 +3,7 @@
 
 #include "base/join_text.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/paging.h"
 #include "cli/render/render_nodes.h"
 #include "cli/render/table.h"
@@ -50,15 +51,15 @@ Outcome run_tags(Context& context, const Arguments& arguments) {
 }
 
 // Reads DATA from the arguments NAME [DATA|-].
-doc::Payload data_argument(Context& context, const Arguments& arguments) {
-  std::string data = arguments.positional.size() > 1 ? arguments.positional[1] : "";
-  if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
-  return {std::move(data)};
+Result<std::string, Error> data_argument(const Context& context, const Arguments& arguments) {
+  return read_data(context, arguments.positional.size() > 1 ? arguments.positional[1] : "");
 }
 
 Outcome run_event(Context& context, const Arguments& arguments) {
+  const auto data = data_argument(context, arguments);
+  if (!data) return Fail(data.error());
   const doc::UserEventRequest body{.name = arguments.positional[0],
-                                   .data = data_argument(context, arguments),
+                                   .data = {*data},
                                    .coalesce = !arguments.has("--no-coalesce")};
   return call_quietly(context, arguments, post_request("/v1/event", body));
 }
@@ -81,8 +82,10 @@ Outcome run_query(Context& context, const Arguments& arguments) {
   const std::vector<std::string> args = arguments.all("--tag");
   const auto tags = parse_tag_args(args, "query");
   if (!tags) return Fail(tags.error());
+  const auto data = data_argument(context, arguments);
+  if (!data) return Fail(data.error());
   const doc::QueryRequest body{.name = arguments.positional[0],
-                               .data = data_argument(context, arguments),
+                               .data = {*data},
                                .ack = !arguments.has("--no-ack"),
                                .nodes = arguments.all("--node"),
                                .tags = *tags,

@@ -1,4 +1,5 @@
 // key ls, keyring: key management for encrypted gossip clusters.
+#include "base/byte_order_mark.h"
 #include "cli/admin_call.h"
 #include "cli/as_owner.h"
 #include "cli/commands/key.h"
@@ -50,6 +51,9 @@ Outcome run_keyring(Context& context, const Arguments& arguments) {
   const std::string op = flag == "--remove" ? "rm" : flag.substr(2);
   const auto key = read_input(context, arguments.get(flag), kKeyFileMax);
   if (!key) return Fail(key.error());
+  if (has_byte_order_mark(*key))
+    return Fail(Error{Errc::kKeyUnreadable,
+                      arguments.get(flag) + ": " + std::string(kByteOrderMarkProblem), ""});
   const auto response =
       call_daemon(context, arguments, post_request("/v1/key/" + op, doc::KeyringRequest{*key}));
   return key_outcome(context, arguments,

@@ -9,6 +9,7 @@
 #include "config/schema.h"
 #include "config/show.h"
 #include "setup/keys.h"
+#include "setup/setup.h"
 #include "store/enrollment.h"
 #include "store/ephemeral_lock.h"
 
@@ -66,6 +67,9 @@ Outcome run_check(Context& context, const Arguments& arguments) {
   if (!file->loaded.problems.empty())
     return report_invalid(context, arguments, path, file->loaded.problems);
   if (auto checked = config::check_secret_files(*file); !checked) return Fail(checked.error());
+  if (!setup::has_identity(state_paths(context, arguments))) {
+    if (auto checked = config::check_new_secret(*file); !checked) return Fail(checked.error());
+  }
   return print_result(context, arguments,
                       {{"path", path}, {"ok", true}, {"problems", doc::Raw{"[]"}}},
                       path + ": ok\n");

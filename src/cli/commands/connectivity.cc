@@ -85,7 +85,8 @@ Result<void, Error> ping_once(Context& context, const Arguments& arguments,
     const auto pong = doc::decode<doc::Pong>(text);
     if (!pong && !arguments.json) {
       print_note(context, arguments, pong.error().text);
-    } else if (!print_line(context, arguments.json ? std::string(text) : render_pong(*pong))) {
+    } else if (!print_line(context, arguments,
+                           arguments.json ? std::string(text) : render_pong(*pong))) {
       return false;
     }
     const doc::Pong line = pong.value_or(doc::Pong());

@@ -121,6 +121,7 @@ Outcome run_gossip(Context& context, const Arguments& arguments) {
   options.socket = state_paths(context, arguments).socket;
   options.saves_state = !chosen_directory(context, arguments).empty();
   options.key_file = arguments.get("--key-file");
+  options.is_insecure = arguments.has("--insecure");
   options.json = arguments.json;
   options.compress = !arguments.has("--no-compression");
   config::LoadedConfig defaults;
@@ -140,9 +141,9 @@ std::vector<Command> gossip_commands() {
   return {
       {.name = "gossip",
        .summary = "Run a standalone member of a memberlist or serf cluster",
-       .examples = {"ginnel gossip --bind 10.0.0.5 --join 10.0.0.2",
+       .examples = {"ginnel gossip --bind 10.0.0.5 --join 10.0.0.2 --key-file keys",
                     "ginnel gossip --bind 127.0.0.1:7947 --dir m2 --name m2 --tag role=web",
-                    "ginnel gossip --bind 10.0.0.5 --join seed --key-file keys --json"},
+                    "ginnel gossip --bind 10.0.0.5 --join seed --insecure --json"},
        .groups = {{.title = "Addresses",
                    .flags = {{.name = "--bind",
                               .value = "ADDR[:PORT]",
@@ -189,6 +190,8 @@ std::vector<Command> gossip_commands() {
                    .flags = {{.name = "--key-file",
                               .value = "FILE",
                               .description = "base64 keyring; the first key is the primary"},
+                             {.name = "--insecure",
+                              .description = "listen beyond loopback without a key"},
                              {.name = "--label",
                               .value = "L",
                               .description = "only communicate with members that use this label"},

@@ -19,6 +19,7 @@ Outcome run_key_new(Context& context, const Arguments& arguments) {
       return Fail(done.error());
     return print_result(context, arguments, {{"path", path}});
   }
+  make_output_private(context);
   return print_result(context, arguments, {{"secret", *secret}}, *secret + "\n");
 }
 
@@ -75,8 +76,7 @@ std::vector<Command> node_key_commands() {
   return {
       {.name = "key new",
        .summary = "Generate a shared secret for a network",
-       .examples = {"ginnel key new -o network.secret",
-                    "(umask 077; ginnel key new > network.secret)"},
+       .examples = {"ginnel key new -o network.secret", "ginnel key new > network.secret"},
        .groups = {to_file},
        .exits = {kExitFailed, kExitPermission},
        .run = run_key_new,

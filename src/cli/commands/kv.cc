@@ -1,4 +1,5 @@
 // kv get, put, del, ls and request-id.
+#include "base/printable.h"
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/commands/kv_move.h"
@@ -117,10 +118,11 @@ Outcome list_prefix(Context& context, const Arguments& arguments) {
   Table table({"KEY", "BYTES", "REVISION"});
   for (const KvEntry& entry : list->entries) {
     if (arguments.json) rows.push_back(kv_row(entry));
-    table.add({entry.key, std::to_string(entry.data.size()), std::to_string(entry.revision)});
+    table.add(
+        {printable(entry.key), std::to_string(entry.data.size()), std::to_string(entry.revision)});
   }
   const doc::Object document{{"revision", list->revision}, {"keys", rows}};
-  return print_result(context, arguments, document, sanitize_text(context, table.text()));
+  return print_result(context, arguments, document, table.text());
 }
 
 Outcome watch_prefix(Context& context, const Arguments& arguments) {
@@ -136,7 +138,7 @@ Outcome watch_prefix(Context& context, const Arguments& arguments) {
     change.event = entry.deleted ? "del" : "put";
     const std::string line =
         arguments.json ? doc::encode_output(change) : change_text(change.key, change.data);
-    if (!print_line(context, line) || --remaining == 0) outcome = 0;
+    if (!print_line(context, arguments, line) || --remaining == 0) outcome = 0;
   };
   const auto report = [&, was_interrupted = false](const Result<void, Error>& status) mutable {
     if (!status && status.error().code != Errc::kUnavailable) {

@@ -6,7 +6,9 @@
 #include <string>
 
 #include "base/peer_spec.h"
+#include "base/printable.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/known_peers.h"
 #include "cli/message_writer.h"
 #include "cli/run.h"
@@ -19,8 +21,6 @@ namespace {
 
 constexpr std::size_t kPeersMax = 1024;
 constexpr Nanoseconds kAckTimeoutDefault = 10s;
-// Without --ack, how long the command waits for the outcome before leaving it to the daemon.
-constexpr Nanoseconds kConfirmationWait = 1s;
 // Extra time for the daemon to report its own timeout.
 constexpr Nanoseconds kResponseMargin = 5s;
 
@@ -51,7 +51,7 @@ Outcome report_failures(Context& context, const Arguments& arguments,
   }
   std::string text;
   for (const auto& [peer, error] : failed) {
-    text += peer + " " + std::string(code_name(error.code)) + " " + error.text + "\n";
+    text += peer + " " + std::string(code_name(error.code)) + " " + printable(error.text) + "\n";
   }
   context.out << sanitize_text(context, arguments.json ? doc::encode_output(result) + "\n" : text)
               << std::flush;
@@ -69,12 +69,12 @@ Outcome report_failures(Context& context, const Arguments& arguments,
 
 // A gossip member is not a node, so the library cannot attach to it. All of stdin is one message.
 Outcome send_from_member(Context& context, const Arguments& arguments, local_api::Client& client) {
-  std::string data = arguments.positional.back();
-  if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
+  auto data = read_data(context, arguments.positional.back());
+  if (!data) return Fail(data.error());
   const doc::MessageRequest request{.peers = recipient_names(arguments),
                                     .udp = arguments.has("--udp"),
                                     .all = arguments.has("--all"),
-                                    .payload = {std::move(data)}};
+                                    .payload = {*std::move(data)}};
   const auto result =
       doc::decode_response<doc::MessageResult>(client.call(post_request("/v1/msg", request)));
   if (!result) return Fail(result.error());
@@ -101,8 +101,11 @@ class Sender {
 
   Outcome send_lines() {
     int status = 0;
-    for (std::string line; std::getline(context_.in, line);) {
-      if (auto sent = send(line); !sent) return Fail(sent.error());
+    while (true) {
+      const auto line = read_line(context_);
+      if (!line) return Fail(line.error());
+      if (!*line) break;
+      if (auto sent = send(**line); !sent) return Fail(sent.error());
       // A pipeline outlasts an outage or restart of its receiver.
       for (Failed& loss : writer_.take_losses()) {
         status = kExitUnreachable;
@@ -117,7 +120,7 @@ class Sender {
       status = std::max(status, *reported);
     }
     if (auto confirmed = await_confirmation(); !confirmed) return Fail(confirmed.error());
-    if (failed_.empty() && !is_unconfirmed_) return status;
+    if (failed_.empty()) return status;
     const Outcome reported = report();
     return reported ? std::max(status, *reported) : reported;
   }
@@ -165,7 +168,7 @@ class Sender {
     auto result = attachment_.node().send_acked(
         peers, channel_, bytes_of(data), timeout_.value_or(kAckTimeoutDefault), acked_options_);
     if (auto waited = attachment_.await(result, daemon::kWaitNoticeDelay); !waited) return waited;
-    if (!result.is_ready()) note_missing_subscribers();
+    if (!result.is_ready()) explain_wait();
     if (auto waited = attachment_.await(result); !waited) return waited;
     std::ranges::move(result.get(), std::back_inserter(failed_));
     return failed_.empty() ? Result<void, Error>() : attachment_.check();
@@ -190,7 +193,9 @@ class Sender {
     return out;
   }
 
-  void note_missing_subscribers() {
+  void explain_wait() {
+    if (context_.can_prompt)
+      print_note(context_, arguments_, "waiting for a consumer, such as `ginnel sub --consume`");
     // Without a hub, subscribers() could block for longer than the message's timeout.
     if (!attachment_.node().wait_online(0ns).get()) return;
     const auto subscribers = attachment_.node().diagnostics().subscribers(channel_).get();
@@ -204,19 +209,28 @@ class Sender {
 
   Result<void, Error> await_confirmation() {
     if (wants_ack_) return {};
-    const auto is_settled = writer_.flush(kConfirmationWait);
+    const Nanoseconds limit = timeout_.value_or(Nanoseconds::max());
+    auto is_settled = writer_.flush(std::min(limit, daemon::kWaitNoticeDelay));
+    if (is_settled && !*is_settled && limit > daemon::kWaitNoticeDelay) {
+      explain_wait();
+      is_settled = writer_.flush(limit - daemon::kWaitNoticeDelay);
+    }
     if (!is_settled) return Fail(is_settled.error());
     std::ranges::move(writer_.take_losses(), std::back_inserter(failed_));
-    is_unconfirmed_ = !*is_settled;
+    if (*is_settled) return {};
+    const Error unconfirmed{Errc::kTimeout,
+                            "delivery was not confirmed in time, but may still succeed",
+                            "the peer may be offline, or lack a consumer such as `ginnel sub " +
+                                channel_ + " --consume`"};
+    // The library does not tell which of several peers is late.
+    for (const std::string& peer : peers_) {
+      if (!std::ranges::contains(failed_, peer, &Failed::peer))
+        failed_.push_back({peer, unconfirmed});
+    }
     return {};
   }
 
-  Outcome report() {
-    if (is_unconfirmed_) {
-      print_note(context_, arguments_, "queued, but delivery is unconfirmed; --ack waits for it");
-    }
-    return report_failures(context_, arguments_, {is_unconfirmed_, std::exchange(failed_, {})});
-  }
+  Outcome report() { return report_failures(context_, arguments_, {std::exchange(failed_, {})}); }
 
   Context& context_;
   const Arguments& arguments_;
@@ -229,7 +243,6 @@ class Sender {
   MessageWriter writer_;
   std::map<std::string, Resolution> resolutions_;
   std::vector<Failed> failed_;  // not yet reported
-  bool is_unconfirmed_ = false;
 };
 
 // Rejects flags that apply only to the other kind of daemon.
@@ -290,11 +303,12 @@ std::vector<Command> messaging_commands() {
                    .flags = {channel,
                              kHeaderFlag,
                              {.name = "--ack",
-                              .description = "wait until a subscriber has received it"},
+                              .description =
+                                  "wait for each message, and withdraw it at the timeout"},
                              {.name = "--timeout",
                               .value = "S",
                               .description = "give up after S seconds",
-                              .default_value = "10"}}},
+                              .default_value = "10 with --ack"}}},
                   {.title = "Gossip members",
                    .flags = {{.name = "--udp", .description = "send as a best-effort datagram"},
                              {.name = "--all",
@@ -304,7 +318,10 @@ std::vector<Command> messaging_commands() {
                  kExitInterrupted},
        .args_limit = kPeersMax,
        .run = run_msg,
-       .argument_flag = "--all"},
+       .argument_flag = "--all",
+       .notes = "On a node, exits with 0 only if a consumer on each peer has handled every "
+                "message. Without "
+                "--ack, a message waits for its peer for up to network.retain (30 s)."},
   };
 }
 

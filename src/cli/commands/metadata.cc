@@ -6,6 +6,7 @@
 #include "cli/admin_call.h"
 #include "cli/attachment.h"
 #include "cli/document.h"
+#include "cli/input.h"
 #include "cli/render/table.h"
 #include "local_api/doc/cluster.h"
 #include "proto/swim/metadata/version.h"
@@ -50,8 +51,9 @@ Outcome run_metadata_get(Context& context, const Arguments& arguments) {
 
 Outcome run_metadata_put(Context& context, const Arguments& arguments) {
   doc::MetadataRequest body = metadata_request(arguments);
-  std::string& data = body.data.bytes.emplace(arguments.positional.back());
-  if (data == "-") data.assign(std::istreambuf_iterator(context.in), {});
+  auto data = read_data(context, arguments.positional.back());
+  if (!data) return Fail(data.error());
+  body.data.bytes = *std::move(data);
   const char* path = arguments.has("--published") ? "/v1/metadata/publish" : "/v1/metadata/put";
   return write_value(context, arguments, path, body);
 }
@@ -63,7 +65,7 @@ Outcome run_metadata_del(Context& context, const Arguments& arguments) {
 std::string render_metadata_list(const doc::MetadataKeys& document) {
   Table table({"KEY", "BYTES", "WRITER", "TIME"});
   for (const doc::MetadataEntry& row : document.keys) {
-    table.add({printable(row.key), std::to_string(row.bytes.value_or(0)), row.writer, row.time});
+    table.add({row.key, std::to_string(row.bytes.value_or(0)), row.writer, row.time});
   }
   return table.text();
 }
@@ -168,7 +170,8 @@ std::vector<Command> metadata_commands() {
        .examples = {"ginnel metadata get release", "ginnel metadata get release --json",
                     "ginnel metadata get rack --node web-1"},
        .groups = {{.title = "Key", .flags = {kNode, kPublished}}},
-       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitInterrupted},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitNotFound, kExitUnreachable,
+                 kExitInterrupted},
        .run = run_metadata_get,
        .argument_flag = "--published",
        .conflicts = {{"--published", "--node"}}},
@@ -195,7 +198,7 @@ std::vector<Command> metadata_commands() {
        .examples = {"ginnel metadata ls", "ginnel metadata ls db/ --watch",
                     "ginnel metadata ls --node web-1"},
        .groups = {{.title = "Key", .flags = {kNode}}, kWatchGroup},
-       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
+       .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = run_metadata_ls},
   };
 }

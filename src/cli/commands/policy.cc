@@ -37,7 +37,7 @@ std::string network_rules_line(const doc::Policy& policy) {
                       : std::to_string(count) + " rules";
   if (!policy.trial_left) return out + "\n";
   return out + "; rolling back in " + std::to_string(std::lround(to_seconds(*policy.trial_left))) +
-         " s unless you run `ginnel policy confirm`\n";
+         " s unless you run `ginnel policy confirm " + policy.id + "`\n";
 }
 
 std::string rules_toml(const std::vector<doc::PolicyRule>& rules, const std::string& prefix) {
@@ -107,7 +107,7 @@ Result<doc::PolicyFileRequest, Error> policy_file_body(Context& context,
   if (!text) return Fail(text.error());
   if (!doc::is_utf8(*text))
     return Fail(Error{Errc::kConfigSyntax, arguments.positional[0] + " is not valid UTF-8",
-                      "check that this is the right file"});
+                      "save it as UTF-8"});
   return doc::PolicyFileRequest{.file = arguments.positional[0], .toml = *text};
 }
 
@@ -261,7 +261,9 @@ std::vector<Command> policy_commands() {
        .examples = {"ginnel policy confirm", "ginnel policy confirm --json"},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_policy_confirm,
-       .notes = "Another admin's change needs its ID from `ginnel policy show`."},
+       .notes =
+           "Needs the ID that `policy apply` has printed if the change came from another node, "
+           "or has replaced another one on trial."},
       {.name = "policy rollback",
        .synopsis = "[ID]",
        .summary = "Undo the last policy change, or return to ID (admin)",

@@ -1,9 +1,9 @@
 // pub, sub.
 #include <climits>
 
-#include "base/printable.h"
 #include "base/rfc3339.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/message_writer.h"
 #include "cli/run.h"
 #include "io/clock.h"
@@ -34,8 +34,11 @@ Outcome run_pub(Context& context, const Arguments& arguments) {
   if (arguments.positional[1] != "-") {
     written = writer.write(std::nullopt, arguments.positional[1]);
   } else {
-    for (std::string line; written && std::getline(context.in, line);) {
-      written = writer.write(std::nullopt, line);
+    while (written) {
+      const auto line = read_line(context);
+      if (!line) return Fail(line.error());
+      if (!*line) break;
+      written = writer.write(std::nullopt, **line);
       report_losses();
     }
   }
@@ -89,7 +92,7 @@ class MessagePrinter {
       line = message.from_name().empty() ? message.from().text() : std::string(message.from_name());
       line += " " + std::string(message.channel()) + " " + message.text();
     }
-    return (context_.terminal ? printable(line) : line) + "\n";
+    return escaped_line(context_, arguments_, line);
   }
 
   // A writable pipe has space for PIPE_BUF bytes, so a stalled reader cannot delay a signal.
@@ -167,12 +170,13 @@ std::vector<Command> pubsub_commands() {
                              kHeaderFlag}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable, kExitInterrupted},
        .run = run_pub,
-       .notes = "Exits with 0 only if there was a subscriber and every subscribing node has "
-                "handled every message. With -, each line of standard input is one message."},
+       .notes = "Exits with 0 only if there was a consumer and every consuming node has handled "
+                "every message. With -, each line of standard input is one message."},
       {.name = "sub",
        .synopsis = "[CHANNEL]",
        .summary = "Print incoming messages, one per line",
-       .examples = {"ginnel sub", "ginnel sub 'log.*' --json", "ginnel sub jobs --consume -n 1"},
+       .examples = {"ginnel sub chat --consume", "ginnel sub 'log.*' --json",
+                    "ginnel sub jobs --consume -n 1"},
        .groups = {{.title = "Subscribe",
                    .flags = {{.name = "--number",
                               .value = "N",
@@ -180,13 +184,12 @@ std::vector<Command> pubsub_commands() {
                               .default_value = "until interrupted",
                               .letter = 'n'},
                              {.name = "--consume",
-                              .description =
-                                  "also take durable messages and those sent to @any"}}}},
+                              .description = "confirm the messages, as their receiver"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitInterrupted},
        .run = run_sub,
        .notes = "Without --consume, it only observes: it takes no work from the programs that "
-                "consume the channel, and a durable message stays in its outbox. --json also "
-                "shows the headers."},
+                "consume the channel, and senders fail if there is none. Control characters are "
+                "escaped. --json is exact, and also shows the headers."},
   };
 }
 

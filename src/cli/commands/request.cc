@@ -6,9 +6,11 @@
 #include <string>
 
 #include "api/query_request.h"
+#include "base/name_pattern.h"
 #include "cli/allow_list.h"
 #include "cli/attachment.h"
 #include "cli/daemon.h"
+#include "cli/input.h"
 #include "cli/known_peers.h"
 #include "cli/message_writer.h"
 #include "cli/reply_jobs.h"
@@ -21,23 +23,9 @@ namespace ginnel::cli {
 namespace {
 
 constexpr Nanoseconds kRequestTimeoutDefault = 10s;
-constexpr std::size_t kRequestBytesMax = std::size_t{16} << 20;
 constexpr std::int64_t kJobsDefault = 8;
 constexpr std::int64_t kJobsMax = 256;
 constexpr std::size_t kReplyArgsMax = 1024;
-
-Result<std::string, Error> request_data(Context& context, const std::string& arg) {
-  if (arg != "-") return arg;
-  std::string out;
-  std::array<char, 64 * 1024> bytes;
-  while (context.in.read(bytes.data(), bytes.size()) || context.in.gcount() > 0) {
-    out.append(bytes.data(), static_cast<std::size_t>(context.in.gcount()));
-    if (out.size() > kRequestBytesMax) {
-      return Fail(Error{Errc::kTooLarge, "requests are limited to 16 MiB", "send it as a file"});
-    }
-  }
-  return out;
-}
 
 // The first attempt does not wait for a responder, so that the user learns why the second does.
 Result<Message, Error> send_request(const Context& context, const Arguments& arguments,
@@ -66,7 +54,7 @@ Result<Message, Error> send_request(const Context& context, const Arguments& arg
 Outcome run_req(Context& context, const Arguments& arguments) {
   const auto timeout = timeout_flag(arguments);
   if (!timeout) return Fail(timeout.error());
-  const auto data = request_data(context, arguments.positional[2]);
+  const auto data = read_data(context, arguments.positional[2]);
   if (!data) return Fail(data.error());
   const auto reply =
       send_request(context, arguments, *data, timeout->value_or(kRequestTimeoutDefault));
@@ -115,6 +103,7 @@ Outcome reply_to_queries(Context& context, const Arguments& arguments, local_api
                          std::size_t jobs_max) {
   if (arguments.has("--allow"))
     return Fail(usage("reply", "--allow needs a node: a standalone agent cannot verify senders"));
+  if (auto error = check_wildcards(arguments.positional[0])) return Fail(*std::move(error));
   const auto respond = [&](const broker::Respond& response) -> Result<void, Error> {
     const doc::RespondRequest body{std::to_string(response.ticket),
                                    {std::string(as_string_view(response.data))}};

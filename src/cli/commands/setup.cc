@@ -203,6 +203,7 @@ Outcome run_invite(Context& context, const Arguments& arguments) {
                              .replace = arguments.get("--replace"),
                              .tenure = *tenure};
   if (*ttl) request.ttl = **ttl;
+  make_output_private(context);
   const auto created = print_response<doc::NewToken>(
       context, arguments, AdminClient(context, arguments).post("/v1/invite", request),
       [](const auto& shown) { return shown.token + "\n"; });
@@ -344,8 +345,8 @@ Outcome run_join(Context& context, const Arguments& arguments) {
 // Includes the health warnings, because the user may never run `status`.
 void print_running(Context& context, const Arguments& arguments, bool started) {
   if (arguments.json) return;
-  auto status =
-      fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=1"}, for_display(context));
+  auto status = fetch<doc::Status>(context, arguments, {"GET", "/v1/status?limit=1"},
+                                   doc::Strings::kPrintable);
   if (!status) return;
   // Omit hub connection errors, because the hubs have not had time to respond yet.
   std::erase_if(status->health, [](const doc::Problem& problem) {
@@ -565,8 +566,7 @@ std::vector<Command> setup_commands() {
                         .description = "cancel a token; enrolled nodes are not affected"},
                        {.name = "--revoke-nodes",
                         .description = "with --cancel, also revoke every node that it enrolled"},
-                       {.name = "--yes",
-                        .description = "even if they include a gateway or a router"}}}},
+                       {.name = "--yes", .description = "even if other nodes depend on them"}}}},
        .exits = {kExitFailed, kExitNotRunning, kExitPermission, kExitUnreachable},
        .run = run_invite,
        .lost_output_hint = "the token was not delivered and is void; run `ginnel invite` again",

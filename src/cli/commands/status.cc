@@ -65,7 +65,7 @@ Outcome status_once(Context& context, const Arguments& arguments) {
   // PEER may be on any page.
   const auto response = call_daemon(context, arguments,
                                     {"GET", arguments.positional.empty() ? *target : "/v1/status"});
-  const auto status = doc::decode_response<doc::Status>(response, for_display(context));
+  const auto status = doc::decode_response<doc::Status>(response, doc::Strings::kPrintable);
   if (!status) return Fail(status.error());
   if (!arguments.positional.empty()) {
     if (auto printed = print_peer(context, arguments, *status, *response); !printed) return printed;
@@ -77,6 +77,7 @@ Outcome status_once(Context& context, const Arguments& arguments) {
 
 Outcome run_status(Context& context, const Arguments& arguments) {
   if (arguments.has("--ui")) {
+    make_output_private(context);
     return show<doc::WebUiLink>(context, arguments, {"POST", "/v1/ui", "{}"},
                                 [](const doc::WebUiLink& link) { return link.url + "\n"; });
   }

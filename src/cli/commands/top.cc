@@ -20,7 +20,7 @@ Result<std::string, Error> refresh_top(const Context& context, const Arguments& 
   auto response =
       call_daemon(context, arguments, {"GET", "/v1/status" + (arguments.json ? "" : busiest)},
                   kTopStatusTimeout);
-  auto status = doc::decode_response<doc::Status>(response, for_display(context));
+  auto status = doc::decode_response<doc::Status>(response, doc::Strings::kPrintable);
   if (!status) return Fail(status.error());
   view.add(*std::move(status));
   return response;

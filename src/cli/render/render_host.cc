@@ -93,16 +93,14 @@ std::string mtu_cell(const NetcheckReport::Hub& row) {
 }  // namespace
 
 std::string render_checks(const diagnostics::Diagnosis& diagnosis, const Style& style) {
-  const auto shown = [&](const std::string& text) {
-    return style.terminal ? printable(text) : text;
-  };
   std::string out;
-  for (const std::string& line : diagnosis.fixes) out += shown(line) + "\n";
+  for (const std::string& line : diagnosis.fixes) out += printable(line) + "\n";
   for (const diagnostics::Check& check : diagnosis.checks) {
-    out += severity_cell(check.severity, style) + shown(check.text);
+    out += severity_cell(check.severity, style) + printable(check.text);
     if (check.severity != Severity::kOk) out += " [" + check.code.name() + "]";
     out += "\n";
-    if (!check.fix.empty()) out += std::string(kLabelColumn, ' ') + "-> " + shown(check.fix) + "\n";
+    if (!check.fix.empty())
+      out += std::string(kLabelColumn, ' ') + "-> " + printable(check.fix) + "\n";
   }
   return out;
 }

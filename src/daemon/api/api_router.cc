@@ -357,10 +357,9 @@ void ApiRouter::reload(const Responder& responder) {
   host_.after_network_updates(on_applied, std::nullopt);
 }
 
-void ApiRouter::down(const nlohmann::json& body, const Responder& responder) {
+void ApiRouter::down(const doc::DownRequest& request, const Responder& responder) {
   responder.ok(R"({"v":1})");
-  const bool keeps = body.contains("keep") && body["keep"] == true;
-  daemon_.stop(keeps ? StopMode::kKeep : StopMode::kReleaseExit);
+  daemon_.stop(request.keep ? StopMode::kKeep : StopMode::kReleaseExit);
 }
 
 void ApiRouter::leave(const Responder& responder) {

@@ -105,7 +105,7 @@ class ApiRouter {
   void log(const doc::LinesRequest& request, const Responder& responder);
   void relocate_hubs(const doc::HubMovedRequest& request, const Responder& responder);
   void reload(const Responder& responder);
-  void down(const nlohmann::json& body, const Responder& responder);
+  void down(const doc::DownRequest& request, const Responder& responder);
   void leave(const Responder& responder);
   void web_ui_link(const Responder& responder);
   void rotate_key(const doc::RotateKeyRequest& request, const Responder& responder);

@@ -395,7 +395,8 @@ WgClientApi::Settings WgClientApi::serve(const Id& from, ConstBytes request) con
         lookup_peer(node, from).name + " needs an admin key to add a client to " + node.self().name,
         "see `ginnel admin ls`; in a shared-secret network, run this on the gateway"});
   }
-  const auto wanted = doc::decode_request<doc::WgExportRequest>(parse_remote_document(request));
+  const auto wanted = doc::decode_request<doc::WgExportRequest>(parse_remote_document(request),
+                                                                doc::UnknownKeys::kIgnored);
   if (!wanted) return Fail(wanted.error());
   return gateway_settings(*wanted);
 }

@@ -1,5 +1,6 @@
 #include "daemon/cluster/documents.h"
 
+#include "base/printable.h"
 #include "base/rfc3339.h"
 #include "crypto/base64.h"
 #include "io/clock.h"
@@ -177,7 +178,7 @@ std::optional<doc::ClusterEvent> event_document(const swim::AgentEvent& event,
 }
 
 std::string format_event_line(const doc::ClusterEvent& event) {
-  return event.time.substr(11, 12) + " " + describe_event(event);
+  return event.time.substr(11, 12) + " " + printable(describe_event(event));
 }
 
 std::string describe_event(const doc::ClusterEvent& event) {

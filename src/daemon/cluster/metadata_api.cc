@@ -45,11 +45,12 @@ MetadataApi::MetadataApi(swim::Agent& agent, io::EventLoop& loop, Save save)
       alarm_(loop.add_alarm([this] { resume(); })) {}
 
 void MetadataApi::get(const local_api::RoutedRequest& call) {
-  start(call, Keyspace::kShared, &MetadataApi::send_value);
+  start(call, Keyspace::kShared, &MetadataApi::send_value, agent_.shared().write_delay(io::now()));
 }
 
 void MetadataApi::read(const local_api::RoutedRequest& call) {
-  start(call, Keyspace::kPublished, &MetadataApi::send_value);
+  start(call, Keyspace::kPublished, &MetadataApi::send_value,
+        agent_.shared().write_delay(io::now()));
 }
 
 void MetadataApi::put(const local_api::RoutedRequest& call) {
@@ -65,11 +66,11 @@ void MetadataApi::del(const local_api::RoutedRequest& call) {
 }
 
 void MetadataApi::list(const local_api::RoutedRequest& call) {
-  start(call, Keyspace::kShared, &MetadataApi::send_keys);
+  start(call, Keyspace::kShared, &MetadataApi::send_keys, agent_.shared().write_delay(io::now()));
 }
 
 void MetadataApi::sync(const local_api::RoutedRequest& call) {
-  const auto request = doc::decode_request<doc::MetadataRequest>(call.body);
+  const auto request = doc::decode_request<doc::MetadataRequest>(call.body, call.unknown_keys);
   if (!request) return call.responder.fail(request.error());
   start(call, Keyspace::kShared, &MetadataApi::send_sync_state,
         request->timeout >= 0ns ? *request->timeout : kDefaultSyncTimeout);
@@ -84,11 +85,23 @@ void MetadataApi::start(const local_api::RoutedRequest& call, Keyspace space, Ac
   const Responder& responder = call.responder;
   if (agent_.app() != swim::AppProtocol::kGinnel)
     return responder.fail(metadata_unsupported_error(agent_.app(), "metadata"));
-  auto request = doc::decode_request<doc::MetadataRequest>(call.body);
+  auto request = doc::decode_request<doc::MetadataRequest>(call.body, call.unknown_keys);
   if (!request) return responder.fail(request.error());
+  const bool is_write = action == &MetadataApi::store || action == &MetadataApi::erase;
+  const bool has_key = !request->key.empty() || request->own || !request->node.empty();
+  if (is_write &&
+      (request->prefix || request->published || (space == Keyspace::kPublished && has_key))) {
+    return responder.fail(
+        {Errc::kUsage, "a write takes neither prefix nor published, and publish takes no key", ""});
+  }
   const Body body{*std::move(request), space};
   const Instant now = io::now();
-  const bool should_wait = delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax;
+  const auto is_found = [&] {
+    return (action == &MetadataApi::send_value && agent_.shared().read(key_of(body))) ||
+           (action == &MetadataApi::send_keys && !agent_.shared().read_all(key_of(body)).empty());
+  };
+  const bool should_wait =
+      delay > 0ns && is_sync_pending(agent_, now) && held_.size() < kHeldMax && !is_found();
   if (!should_wait) return (this->*action)(body, responder);
   // Keeping the permit bounds the memory of large requests.
   held_.push_back(
@@ -113,8 +126,12 @@ void MetadataApi::send_sync_state(const Body&, const Responder& responder) {
 }
 
 void MetadataApi::send_value(const Body& body, const Responder& responder) {
-  const auto item = agent_.shared().get(key_of(body));
-  if (!item) return responder.fail(to_error(WriteError::kUnknownKey, key_of(body)));
+  const auto item = agent_.shared().read(key_of(body));
+  if (!item) {
+    const auto absent = check_absence(agent_.shared(), io::now());
+    return responder.fail(absent ? to_error(WriteError::kUnknownKey, key_of(body))
+                                 : absent.error());
+  }
   doc::MetadataEntry entry = metadata_entry(item->key, item->version);
   entry.data.bytes = as_string_view(item->value);
   responder.ok(doc::encode(entry));
@@ -142,10 +159,12 @@ void MetadataApi::respond_when_saved(std::string document, const Responder& resp
 
 void MetadataApi::send_keys(const Body& body, const Responder& responder) {
   doc::MetadataKeys out;
-  for (const Item& item : agent_.shared().list(key_of(body))) {
+  for (const Item& item : agent_.shared().read_all(key_of(body))) {
     out.keys.push_back(metadata_entry(item.key, item.version));
     out.keys.back().bytes = item.value.size();
   }
+  if (const auto absent = check_absence(agent_.shared(), io::now()); out.keys.empty() && !absent)
+    return responder.fail(absent.error());
   responder.ok(doc::encode(out));
 }
 
@@ -178,7 +197,7 @@ void MetadataApi::handle(const swim::AgentEvent& event) {
 
 // Returns false if the watcher's buffer is full.
 bool MetadataApi::flush(Watcher& watcher) const {
-  while (const auto update = watcher.watch.peek(agent_.shared().store())) {
+  while (const auto update = watcher.watch.peek(agent_.shared().readable())) {
     doc::MetadataEntry line = metadata_entry(update->key, update->version);
     line.event = update->deleted ? "del" : "put";
     if (!update->deleted) line.data.bytes = as_string_view(update->value);

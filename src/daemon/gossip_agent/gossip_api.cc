@@ -78,7 +78,7 @@ void GossipApi::dispatch(std::span<const Route> routes, const local_api::Request
 }
 
 template <bool kIntendsReturn>
-void GossipApi::leave(const Responder& responder) {
+void GossipApi::leave(const doc::DownRequest&, const Responder& responder) {
   pending_leaves_.push_back(responder);
   member_.leave(kIntendsReturn);
 }

@@ -7,6 +7,7 @@
 
 #include "daemon/cluster/cluster_api.h"
 #include "io/event_loop.h"
+#include "local_api/doc/admin.h"
 #include "local_api/doc/calls.h"
 #include "local_api/doc/events.h"
 #include "local_api/server/message.h"
@@ -59,7 +60,7 @@ class GossipApi {
   void events(const doc::LinesRequest& request, const Responder& responder);
   void follow_events(const Responder& responder);
   template <bool kIntendsReturn>
-  void leave(const Responder& responder);
+  void leave(const doc::DownRequest& request, const Responder& responder);
   void force_leave(const doc::ForceLeaveRequest& request, const Responder& responder);
   void metadata(const Responder& responder);
   void metrics(const Responder& responder);

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/byte_order_mark.h"
 #include "crypto/base64.h"
 #include "io/as_invoker.h"
 #include "io/file.h"
@@ -61,6 +62,7 @@ Result<KeyFile, Error> KeyFile::load(const std::filesystem::path& path) {
   auto bytes = io::read_file(path, {.bytes_max = kFileBytesMax, .secret = true});
   if (!bytes) return Fail(bytes.error());
   const std::string_view content = as_string_view(*bytes);
+  if (has_byte_order_mark(content)) return Fail(key_file_error(path, kByteOrderMarkProblem));
   KeyFile out(path, trimmed(content).starts_with('['));
   const auto texts = split_keys(content, out.is_json_);
   if (!texts)

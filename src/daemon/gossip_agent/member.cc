@@ -10,6 +10,7 @@
 #include "daemon/gossip_agent/gossip_api.h"
 #include "daemon/log/log.h"
 #include "gossip/advertise_address.h"
+#include "gossip/exposure.h"
 #include "gossip/warning_text.h"
 #include "io/clock.h"
 #include "io/file.h"
@@ -60,6 +61,11 @@ Member::~Member() {
 }
 
 Result<void, Error> Member::open() {
+  if (options_.key_file.empty() && !options_.is_insecure) {
+    const auto closed = check_keyless_bind(
+        options_.bind, "give all members the same --key-file, or --insecure on a trusted network");
+    if (!closed) return closed;
+  }
   auto signals = io::Signals::block({SIGTERM, SIGINT});
   if (!signals) return Fail(signals.error());
   signals_.emplace(*std::move(signals));

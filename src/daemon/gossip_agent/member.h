@@ -27,6 +27,7 @@ struct Options {
   bool join_once = false;  // exit if no seed responds
   std::string name;
   std::filesystem::path key_file;  // empty disables encryption
+  bool is_insecure = false;        // allows that beyond loopback
   std::string label;
   Preset preset = Preset::kLan;
   std::optional<swim::AppProtocol> app;  // unset to auto-detect

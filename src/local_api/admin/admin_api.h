@@ -71,7 +71,8 @@ class AdminApi {
   // Runs a function of calls.h with the admin key.
   template <auto kCall>
   void sign(const json& body, const Done& done) {
-    const auto credentials = doc::decode_request<doc::Credentials>(body);
+    const auto credentials =
+        doc::decode_request<doc::Credentials>(body, doc::UnknownKeys::kIgnored);
     if (!credentials) return done(Fail(credentials.error()));
     run(*credentials, make_step(kCall, node_, body), done);
   }

@@ -65,7 +65,8 @@ Result<doc::PolicyChange, Error> rollback_policy(node::Node& node,
 // with sign_request(), and passes the result to publish_root_records().
 Result<NewKey, Error> add_key(runtime::Engine& engine,
                               const doc::WithCredentials<doc::AddKeyRequest>& call);
-Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials& credentials);
+Result<NewKey, Error> rotate_key(runtime::Engine& engine,
+                                 const doc::WithCredentials<doc::AddKeyRequest>& call);
 Result<doc::KeyRemoval, Error> remove_key(runtime::Engine& engine,
                                           const doc::RemoveKeyRequest& request);
 // Runs in the caller's process. Fails like node::sign_as_root(), or with kVersion.

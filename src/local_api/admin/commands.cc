@@ -208,6 +208,9 @@ doc::RevocationPlan::Target describe_target(node::Node& node, const Id& id, bool
     out.admitted = stranded_names(node.registry(), id);
   if (authority.is_revoked(id)) return out;
   out.hub = id.is_hub();
+  const records::RecordPtr vote = authority.current<records::Vote>(id);
+  out.witness = !id.is_hub() && vote && vote->as<records::Vote>().participates;
+  if (const auto* key = authority.admin_key_of(id)) out.admin_key = key->name;
   out.store = !node.admin().check_retirement(id);
   for (const auto& [name, client] : node.clients().all()) {
     if (client.gateway == id) out.wg_clients.push_back(name);

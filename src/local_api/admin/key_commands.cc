@@ -234,7 +234,11 @@ Result<NewKey, Error> add_key(runtime::Engine& engine,
   return prepare_new_key(engine, name, credentials.new_passphrase.value_or(""));
 }
 
-Result<NewKey, Error> rotate_key(runtime::Engine& engine, const doc::Credentials& credentials) {
+Result<NewKey, Error> rotate_key(runtime::Engine& engine,
+                                 const doc::WithCredentials<doc::AddKeyRequest>& call) {
+  const doc::Credentials& credentials = call.credentials;
+  if (!call.request.name.empty())
+    return Fail(Error{Errc::kUsage, "cannot rotate: the key keeps its name", ""});
   node::Node& node = engine.node();
   const auto old = active_admin_key(engine);
   if (!old)

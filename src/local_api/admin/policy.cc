@@ -137,7 +137,16 @@ Result<void, Error> check_base(const node::Node& node, const doc::PolicyFileRequ
   const node::NetworkRules& network = node.access().network();
   const auto id = config::policy_file_id(*request.toml);
   // While the policy is lost or unreadable, a saved file is the way to replace it.
-  if (!id || network.denies_all()) return {};
+  if (network.denies_all()) return {};
+  // An example that is about names or routes needs `allow = "all"` only to be valid. By itself,
+  // that line is a deliberate reset.
+  if (!id && requested.rules.empty() && !network.policy().rules.empty() &&
+      !(requested == acl::NetworkPolicy())) {
+    return Fail(
+        Error{Errc::kConflict, "this file would also remove all of the network's access rules",
+              "make your change in a copy of the current policy, which has its policy-id line"});
+  }
+  if (!id) return {};
   const auto is_in_effect = [&](const acl::NetworkPolicy& policy) {
     return config::policy_toml(policy) == config::policy_toml(network.policy());
   };

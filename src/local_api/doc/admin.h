@@ -215,10 +215,12 @@ struct RevocationPlan {
     std::string name;
     bool hub = false;    // one that is not revoked yet
     bool store = false;  // it holds the key-value store
+    bool witness = false;
+    std::string admin_key;  // the name of the one that it holds
     std::vector<std::string> wg_clients;
     std::vector<std::string> routes;
     std::vector<std::string> admitted;  // the unconfirmed nodes that its retirement confirms
-    GINNEL_FIELDS(id, name, hub, store, wg_clients, routes, admitted)
+    GINNEL_FIELDS(id, name, hub, store, witness, (admin_key, or_null), wg_clients, routes, admitted)
   };
 
   std::vector<Target> targets;
@@ -269,6 +271,11 @@ struct Offboarded {
 };
 
 // ---- keys and the audit log ----
+
+struct DownRequest {
+  bool keep = false;  // an exit node's routes
+  GINNEL_FIELDS(keep)
+};
 
 struct RotateKeyRequest {
   bool yes = false;  // even if WireGuard clients are configured with the present key

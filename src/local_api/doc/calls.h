@@ -78,9 +78,8 @@ struct MessageRequest {
 };
 
 struct MessageResult {
-  bool unconfirmed = false;
   std::vector<Failed> failed;
-  GINNEL_FIELDS((unconfirmed, omit_empty), failed)
+  GINNEL_FIELDS(failed)
 };
 
 // POST /v1/respond

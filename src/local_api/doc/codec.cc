@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cmath>
+#include <set>
 
 #include "base/bytes.h"
+#include "base/join_text.h"
 #include "base/printable.h"
 #include "base/rfc3339.h"
 #include "crypto/base64.h"
@@ -113,11 +115,14 @@ class Encoder final : public Coder {
 
 class Decoder final : public Coder {
  public:
-  Decoder(const json& input, Strings strings) : input_(input), strings_(strings) {}
+  Decoder(const json& input, Strings strings, UnknownKeys unknown)
+      : input_(input), strings_(strings), unknown_(unknown) {}
 
   // Returns the first problem, such as ".peers[2].name must be a string", or an empty string.
-  std::string decode(Field value) && {
+  std::string decode(Field value, std::initializer_list<std::string_view> tolerated = {}) && {
     if (!input_.is_null()) value.visit(*this, value.value);
+    if (problem_.empty() && unknown_ == UnknownKeys::kRefused && input_.is_object())
+      check_keys(tolerated);
     return std::move(problem_);
   }
 
@@ -150,7 +155,10 @@ class Decoder final : public Coder {
     if (expect(input_.get<double>() >= 0, "0 or more")) input_.get_to(value);
   }
 
-  void scalar(Raw& value) override { value.json = filtered(dump(input_)); }
+  void scalar(Raw& value) override {
+    value.json = filtered(dump(input_));
+    unknown_ = UnknownKeys::kIgnored;
+  }
 
   std::size_t begin_array() override {
     return expect(input_.is_array(), "an array") ? input_.size() : 0;
@@ -158,7 +166,7 @@ class Decoder final : public Coder {
 
   void element(std::size_t index, Field value) override {
     if (!problem_.empty()) return;
-    problem_ = Decoder(input_[index], strings_).decode(value);
+    problem_ = Decoder(input_[index], strings_, unknown_).decode(value);
     if (!problem_.empty()) problem_ = '[' + std::to_string(index) + ']' + problem_;
   }
 
@@ -172,7 +180,8 @@ class Decoder final : public Coder {
   void field(std::string_view key, Field value) override {
     if (!expect(input_.is_object(), "an object")) return;
     if (value.form == Form::kFlattened) return value.visit(*this, value.value);
-    problem_ = Decoder(child(input_, key), strings_).decode(value);
+    if (unknown_ == UnknownKeys::kRefused) known_.emplace(key);
+    problem_ = Decoder(child(input_, key), strings_, unknown_).decode(value);
     if (!problem_.empty()) problem_ = '.' + printable(key) + problem_;
   }
 
@@ -183,12 +192,27 @@ class Decoder final : public Coder {
     return problem_.empty();
   }
 
+  void check_keys(std::initializer_list<std::string_view> tolerated) {
+    constexpr std::size_t kNamedMax = 8, kNameBytesMax = 64;
+    std::vector<std::string> names;
+    for (const auto& entry : input_.items()) {
+      if (names.size() < kNamedMax && !known_.contains(entry.key()) &&
+          !std::ranges::contains(tolerated, entry.key()))
+        names.push_back(printable(entry.key().substr(0, kNameBytesMax)));
+    }
+    if (names.empty()) return;
+    problem_ = " has unknown fields: " + join_text(names, ", ") + "; it takes " +
+               (known_.empty() ? "none" : join_text(known_, ", "));
+  }
+
   std::string filtered(std::string text) const {
     return strings_ == Strings::kPrintable ? printable(text) : std::move(text);
   }
 
   const json& input_;
   Strings strings_;
+  UnknownKeys unknown_;
+  std::set<std::string> known_;
   std::string problem_;
 };
 
@@ -314,14 +338,16 @@ json to_tree(Field document) { return json::parse(encode_request(document), null
 
 Result<void, Error> decode_into(Field document, std::string_view text, Strings strings) {
   const json input = json::parse(text, nullptr, false);
-  const std::string problem = Decoder(input, strings).decode(document);
+  const std::string problem = Decoder(input, strings, UnknownKeys::kIgnored).decode(document);
   if (problem.empty()) return {};
   return Fail(Error{Errc::kInternal, "the daemon's response is malformed: " + problem_text(problem),
                     "restart the daemon if it runs another version"});
 }
 
-Result<void, Error> decode_request_into(Field document, const json& body) {
-  const std::string problem = Decoder(body, Strings::kVerbatim).decode(document);
+Result<void, Error> decode_request_into(Field document, const json& body, UnknownKeys unknown) {
+  // Any request may have a version and Credentials, which are decoded separately.
+  const std::string problem = Decoder(body, Strings::kVerbatim, unknown)
+                                  .decode(document, {"v", "passphrase", "new_passphrase"});
   if (problem.empty()) return {};
   return Fail(Error{Errc::kUsage, "the request is malformed: " + problem_text(problem), ""});
 }

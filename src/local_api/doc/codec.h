@@ -114,7 +114,7 @@ bool is_utf8(std::string_view text);
 // Returns `key` with the bytes if they are compact as a JSON string, otherwise `key`_b64.
 Entry bytes_entry(const std::string& key, std::string_view bytes);
 
-// With kPrintable, decoding escapes control characters in strings and map keys, for a terminal.
+// With kPrintable, decoding escapes control characters in strings and map keys, for printing.
 enum class Strings : std::uint8_t { kVerbatim, kPrintable };
 
 // Encodes or decodes one JSON value. A describe() overload must not modify what it encodes.
@@ -211,8 +211,11 @@ nlohmann::json to_tree(Field document);
 
 // Errors: kInternal, which names the offending key.
 Result<void, Error> decode_into(Field document, std::string_view text, Strings strings);
+// A change must not succeed without a part that its caller has misspelled.
+enum class UnknownKeys : std::uint8_t { kRefused, kIgnored };
 // Errors: kUsage, which names the offending key.
-Result<void, Error> decode_request_into(Field document, const nlohmann::json& body);
+Result<void, Error> decode_request_into(Field document, const nlohmann::json& body,
+                                        UnknownKeys unknown);
 
 template <class Document>
 Result<Document, Error> decode(std::string_view text, Strings strings = Strings::kVerbatim) {
@@ -230,9 +233,10 @@ Result<Document, Error> decode_response(const Result<std::string, Error>& respon
 }
 
 template <class Document>
-Result<Document, Error> decode_request(const nlohmann::json& body) {
+Result<Document, Error> decode_request(const nlohmann::json& body,
+                                       UnknownKeys unknown = UnknownKeys::kRefused) {
   Document out{};
-  if (const auto done = decode_request_into(out, body); !done) return Fail(done.error());
+  if (const auto done = decode_request_into(out, body, unknown); !done) return Fail(done.error());
   return out;
 }
 

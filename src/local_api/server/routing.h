@@ -17,6 +17,7 @@ struct RoutedRequest {
   const Responder& responder;
   std::string argument;        // percent-decoded
   const nlohmann::json& body;  // always an object
+  doc::UnknownKeys unknown_keys;
 };
 
 constexpr bool path_matches(std::string_view path, std::string_view target) {
@@ -66,6 +67,8 @@ void call_handler(Api& api, void (Api::*handler)(const RoutedRequest&), const Ro
 
 template <class Api>
 void call_handler(Api& api, void (Api::*handler)(const Responder&), const RoutedRequest& call) {
+  const auto request = doc::decode_request<doc::Object>(call.body, call.unknown_keys);
+  if (!request) return call.responder.fail(request.error());
   (api.*handler)(call.responder);
 }
 
@@ -86,7 +89,7 @@ void call_handler(Api& api, void (Api::*handler)(const Page&, const Responder&),
 template <class Api, class Document>
 void call_handler(Api& api, void (Api::*handler)(const Document&, const Responder&),
                   const RoutedRequest& call) {
-  const auto request = doc::decode_request<Document>(call.body);
+  const auto request = doc::decode_request<Document>(call.body, call.unknown_keys);
   if (!request) return call.responder.fail(request.error());
   (api.*handler)(*request, call.responder);
 }

@@ -242,6 +242,10 @@ class Administration : Component {
   const NetworkRules& rules_;
   ElectionManager& election_;
   Rng rng_;
+  // The id of the last policy that this node has put on trial. Admins can share a node and its key,
+  // so if that replaced another of its trials, nothing tells whose change a confirmation means.
+  std::string own_trial_;
+  bool is_trial_contested_ = false;
 };
 
 }  // namespace ginnel::node

@@ -50,9 +50,10 @@ Result<records::Ownership, Error> Administration::plan_ownership(
   if (id.is_hub() && !options.empty())
     return fail("a hub has no owner or end date, because other nodes depend on it",
                 hints::kRetireLater);
-  if (!owner.empty() && !wire::is_valid_owner(owner))
+  if (!owner.empty() && !wire::is_valid_new_owner(owner))
     return fail("\"" + owner + "\" is not a valid owner",
-                "use 1 to 63 characters from a-z, 0-9 and .-_+@, as in alice@example.org");
+                "use 1 to 63 characters from a-z, 0-9 and .-_+, and at most one @, as in "
+                "alice@example.org");
   if (end > records::kSecondsMax)
     return fail("the end date is too far ahead", hints::kRemoveEndDate);
   if (end != 0 && records::to_wall(end) <= wall(now))
@@ -85,7 +86,9 @@ Result<void, Error> Administration::set_ownership(Instant now, const records::Ow
 std::optional<records::Owner> Administration::last_generation_of(const std::string& owner) const {
   std::vector<records::Owner> found = named_owners(authority_);
   std::erase_if(found, [&](const records::Owner& other) { return other.name != owner; });
-  if (found.empty() || owner.empty()) return std::nullopt;
+  // Someone without devices could still enroll one, which takes an address.
+  const bool can_enroll = wire::is_valid_owner(owner) && owner.contains('@');
+  if ((found.empty() && !can_enroll) || owner.empty()) return std::nullopt;
   found.push_back(authority_.current_owner(owner));
   return std::ranges::max(found, {}, &records::Owner::generation);
 }

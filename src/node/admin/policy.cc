@@ -79,10 +79,18 @@ Result<void, Error> Administration::sign_policy(Instant now, records::Policy pol
   const records::RecordPtr replaced = records::Authority::newest(earlier);
   // An equal policy is signed too, in order to supersede a version that this node has not seen.
   if (confirm_timeout == 0s) return sign(now, std::move(policy), replaced);
-  return sign(now,
-              records::PendingPolicy{std::move(policy),
-                                     static_cast<std::uint32_t>(confirm_timeout.count())},
-              replaced);
+  const bool is_contested = rules_.rollback_at() &&
+                            records::short_id(rules_.latest()->hash) == own_trial_ &&
+                            (is_trial_contested_ || !(policy == rules_.policy()));
+  const auto done =
+      sign(now,
+           records::PendingPolicy{std::move(policy),
+                                  static_cast<std::uint32_t>(confirm_timeout.count())},
+           replaced);
+  if (!done || !rules_.latest()) return done;
+  own_trial_ = records::short_id(rules_.latest()->hash);
+  is_trial_contested_ = is_contested;
+  return {};
 }
 
 Result<void, Error> Administration::confirm_policy(Instant now, std::string_view id) {
@@ -95,14 +103,15 @@ Result<void, Error> Administration::confirm_policy(Instant now, std::string_view
   }
   // Another admin's change may have replaced the one that the caller has tried out.
   const std::string pending = records::short_id(rules_.latest()->hash);
-  const bool is_own =
-      rules_.latest()->signer == signer_.appointment()->as<records::Appointment>().admin;
-  if (id.empty() ? !is_own : id != pending) {
-    return Fail(Error{Errc::kConflict,
-                      id.empty() ? "the pending policy was applied with another admin key"
-                                 : "the pending policy is not " + std::string(id),
-                      Remedy::kConfirmPolicy,
-                      {pending}});
+  if (id.empty() ? pending != own_trial_ || is_trial_contested_ : id != pending) {
+    return Fail(
+        Error{Errc::kConflict,
+              !id.empty() ? "the pending policy is not " + std::string(id)
+              : pending == own_trial_
+                  ? "the pending policy has replaced another one on trial, and may not be yours"
+                  : "the pending policy was applied on another node",
+              Remedy::kConfirmPolicy,
+              {pending}});
   }
   return sign_policy(now, rules_.policy(), records::Policy::Origin::kConfirm, 0s);
 }

@@ -33,9 +33,9 @@ bool SelfEnrollment::is_offboarded(const std::string& owner) const {
 
 Result<void, Error> SelfEnrollment::check_owner(const std::string& owner) const {
   if (rules_.owner_suffix.empty()) return refusal("enroll.owner_suffix is not set");
-  if (!wire::is_valid_owner(owner) || !owner.ends_with(rules_.owner_suffix))
+  if (!wire::is_valid_new_owner(owner) || !owner.ends_with(rules_.owner_suffix))
     return refusal("the owner must end in " + rules_.owner_suffix +
-                   ", and have at most 63 characters from a-z, 0-9 and .-_+@");
+                   ", and have one @ and at most 63 characters from a-z, 0-9 and .-_+@");
   if (is_offboarded(owner)) return refusal(owner + " has been offboarded");
   return {};
 }

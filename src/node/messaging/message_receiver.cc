@@ -6,9 +6,6 @@
 namespace ginnel::node {
 namespace {
 
-// Beyond this, the consumer that left first is no longer awaited.
-constexpr std::size_t kAwaitedPatternsMax = 1024;
-
 std::size_t held_cost(const IncomingParcel& parcel) {
   return parcel.buffer->size() + parcel.headers.size() + wire::kParcelOverheadBytes;
 }
@@ -20,7 +17,7 @@ Nanoseconds hold_time(Instant now, const IncomingParcel& parcel, Nanoseconds ret
   constexpr Nanoseconds kRejectionLeadMax = 500ms;
   constexpr Nanoseconds kDurableHoldTimePerByte = 60us;  // about 128 kbit/s
   if (parcel.is_transient) return 0ns;
-  if (!parcel.is_call() || parcel.is_confirmed) return retain;
+  if (!parcel.is_call()) return retain;
   const Nanoseconds remaining = std::max(*parcel.deadline - now, 0ns);
   const Nanoseconds time = remaining - std::min(remaining / 4, kRejectionLeadMax);
   if (!parcel.durable) return time;
@@ -36,18 +33,10 @@ void MessageReceiver::subscribe(std::string_view pattern, KcpStreamKind kind) {
   schedule_review();
 }
 
-void MessageReceiver::unsubscribe(Instant now, std::string_view pattern, KcpStreamKind kind) {
-  const KcpStreamKey key{kind, std::string(pattern)};
-  subscriptions_.remove(consumer_key(key));
+void MessageReceiver::unsubscribe(std::string_view pattern, KcpStreamKind kind) {
+  subscriptions_.remove(consumer_key({kind, std::string(pattern)}));
   schedule_review();
-  if (kind != KcpStreamKind::kMessages) return;
-  remove_observer(pattern);
-  // The consumer may only be restarting. Until it is back, an observer must not confirm its
-  // messages, or their senders would take them for handled.
-  awaited_[key] = true;
-  awaited_until_.set(key, now + config_.retain);
-  if (awaited_until_.size() > kAwaitedPatternsMax)
-    awaited_.erase(*awaited_until_.take_expired(*awaited_until_.next()));
+  if (kind == KcpStreamKind::kMessages) remove_observer(pattern);
 }
 
 void MessageReceiver::add_observer(std::string_view pattern) {
@@ -60,14 +49,8 @@ void MessageReceiver::remove_observer(std::string_view pattern) {
   schedule_review();
 }
 
-// A publication never waits for a consumer, so observers cannot take it from one.
-bool MessageReceiver::needs_consumer(const IncomingParcel& parcel) const {
-  if (parcel.durable || parcel.is_to_any()) return true;
-  return !parcel.is_transient && awaited_.matches(parcel.flow.key);
-}
-
 bool MessageReceiver::has_taker(const IncomingParcel& parcel) const {
-  if (parcel.observed == IncomingParcel::kAll) return subscriptions_.has_consumer(parcel.flow.key);
+  if (parcel.is_observed) return subscriptions_.has_consumer(parcel.flow.key);
   return subscriptions_.contains(parcel.flow.key);
 }
 
@@ -95,12 +78,7 @@ void MessageReceiver::put_back(Instant now, IncomingParcel parcel) {
 
 void MessageReceiver::set_aside(Instant now, IncomingParcel parcel) {
   if (is_stopping_) return reject(parcel, Code::kStopping);
-  // An observer has confirmed this parcel, so its sender no longer limits how many follow. With
-  // only an observer on the channel, they would fill the space of parcels that still await
-  // delivery.
-  if (parcel.is_confirmed && held_bytes_.total_usage() + held_cost(parcel) > kConfirmedBytesMax)
-    return;
-  parcel.observed = IncomingParcel::kAll;
+  parcel.is_observed = true;
   hold(now, std::move(parcel));
 }
 
@@ -187,7 +165,7 @@ void MessageReceiver::hold(Instant now, IncomingParcel parcel) {
   held_bytes_.add(key.first, held_cost(parcel));
   HeldFlow& ids = held_ids_[parcel.flow];
   ids.all.emplace(parcel.arrival, parcel.id);
-  if (parcel.observed != IncomingParcel::kAll) ids.unobserved.emplace(parcel.arrival, parcel.id);
+  if (!parcel.is_observed) ids.unobserved.emplace(parcel.arrival, parcel.id);
   const Instant expires_at = now + hold_time(now, parcel, config_.retain);
   expiries_.set(key, expires_at);
   held_.emplace(key, Held{std::move(parcel), expires_at});
@@ -212,7 +190,6 @@ void MessageReceiver::pump(Instant now) {
     alarm_.reset();
     emit(ReceiverAlarm{});
   }
-  while (const auto pattern = awaited_until_.take_expired(now)) awaited_.erase(*pattern);
   if (std::exchange(needs_review_, false) || (review_at_ && *review_at_ <= now)) review(now);
   while (const auto key = expiries_.take_expired(now)) expire_if_unsubscribed(*key);
 }
@@ -254,7 +231,7 @@ void MessageReceiver::handle_peer_gone(const Id& peer) {
   emit(RequestCanceled{peer, std::nullopt, arrivals_});
   for (auto it = held_.lower_bound({peer, 0}); it != held_.end() && it->first.first == peer;) {
     const auto& [key, held] = *it++;
-    if (held.parcel.is_call() && !held.parcel.is_confirmed) (void)release(key);
+    if (held.parcel.is_call()) (void)release(key);
   }
 }
 
@@ -278,14 +255,18 @@ void MessageReceiver::send_ack(const Id& to, const auto& ack) {
 }
 
 void MessageReceiver::acknowledge(const IncomingParcel& parcel) {
-  if (!parcel.is_confirmed) send_ack(parcel.flow.peer, wire::MessageAck{parcel.id});
+  send_ack(parcel.flow.peer, wire::MessageAck{parcel.id});
 }
 
 void MessageReceiver::reject(const IncomingParcel& parcel, Code code) {
-  if (parcel.is_confirmed) return;
-  // A consumer has had its chance, so what observers have seen of a batch counts as delivered.
-  const std::uint32_t observed = parcel.observed == IncomingParcel::kAll ? 0 : parcel.observed;
-  send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, code, parcel.handled + observed});
+  send_ack(parcel.flow.peer, wire::MessageNack{parcel.id, code, parcel.handled});
+}
+
+void MessageReceiver::report_failure(const IncomingParcel& parcel, std::string reason,
+                                     std::vector<std::uint32_t> indexes) {
+  indexes.resize(parcel.is_call() ? 0 : std::min(indexes.size(), wire::MessageFailed::kIndexesMax));
+  for (std::uint32_t& index : indexes) index += parcel.handled;
+  send_ack(parcel.flow.peer, wire::MessageFailed{parcel.id, std::move(reason), std::move(indexes)});
 }
 
 void MessageReceiver::announce(const IncomingParcel& parcel) {
@@ -330,7 +311,7 @@ std::size_t MessageReceiver::stop(Instant now) {
   review(now);
   std::size_t count = 0;
   for (const auto& [key, held] : held_) {
-    if (!held.parcel.is_call() && !held.parcel.is_confirmed)
+    if (!held.parcel.is_call() && !held.parcel.is_observed)
       count += wire::count_messages(held.parcel.data);
   }
   is_stopping_ = true;

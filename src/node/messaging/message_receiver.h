@@ -13,7 +13,7 @@
 // if it has no subscriber yet, was put back, or comes from this node.
 //
 // *Observers* get the messages that consumers get. Without a consumer, take() returns each parcel
-// until they have seen it, and it is then *set aside*: held for a consumer only.
+// once for them, and it is then *set aside*: held for a consumer only.
 #pragma once
 #include <set>
 
@@ -36,20 +36,17 @@ struct Flow {
 };
 
 struct IncomingParcel {
-  static constexpr std::uint32_t kAll = UINT32_MAX;
-
   Flow flow;
   std::uint64_t id = 0;
   bool is_transient = false;        // see wire::ParcelHeader
   std::optional<Instant> deadline;  // set for a call
   wire::Durable durable = {};
   Payload buffer;
-  ConstBytes data;             // a suffix of `buffer`: a call's payload, or the unhandled messages
-  std::uint32_t handled = 0;   // messages before `data`
-  std::uint64_t arrival = 0;   // gives the order within a flow, also across restarts of the sender
-  std::uint32_t observed = 0;  // the leading messages of `data` that observers have seen, or kAll
-  bool is_confirmed = false;   // by an observer, so the sender expects no response
-  std::string headers = {};    // of a call, as a header block
+  ConstBytes data;            // a suffix of `buffer`: a call's payload, or the unhandled messages
+  std::uint32_t handled = 0;  // messages before `data`
+  std::uint64_t arrival = 0;  // gives the order within a flow, also across restarts of the sender
+  bool is_observed = false;
+  std::string headers = {};  // of a call, as a header block
 
   bool is_call() const { return deadline.has_value(); }
   bool is_request() const { return flow.key.kind == KcpStreamKind::kRequests; }
@@ -63,8 +60,6 @@ class MessageReceiver : Component {
   // Further parcels are returned to their senders with kNoSubscriber.
   static constexpr std::size_t kHeldBytesMax = std::size_t{96} << 20;
   static constexpr std::size_t kHeldBytesPerPeerMax = kHeldBytesMax / 3;
-  // While more than this is held, a parcel that an observer has confirmed is dropped instead.
-  static constexpr std::size_t kConfirmedBytesMax = std::size_t{8} << 20;
 
   MessageReceiver(const NodeContext& node, Subscriptions& subscriptions,
                   SuspendedChannels& suspended, MessagePool& pool)
@@ -78,8 +73,7 @@ class MessageReceiver : Component {
 
   // MessageReady and RequestReady are emitted only for subscribed channels; see PatternMap.
   void subscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
-  void unsubscribe(Instant now, std::string_view pattern,
-                   KcpStreamKind kind = KcpStreamKind::kMessages);
+  void unsubscribe(std::string_view pattern, KcpStreamKind kind = KcpStreamKind::kMessages);
   void add_observer(std::string_view pattern);
   void remove_observer(std::string_view pattern);
   // Each parcel must be acknowledged, rejected, put back or set aside. A reply acknowledges a
@@ -92,8 +86,9 @@ class MessageReceiver : Component {
   // Queues the parcel, ahead of those that arrived later.
   void put_back(Instant now, IncomingParcel parcel);
   void set_aside(Instant now, IncomingParcel parcel);
-  // Returns true if observers may not confirm the parcel, even while there is no consumer.
-  bool needs_consumer(const IncomingParcel& parcel) const;
+  // `indexes` refer to the messages of `parcel.data`.
+  void report_failure(const IncomingParcel& parcel, std::string reason,
+                      std::vector<std::uint32_t> indexes);
   // Tells the sender that the handler is starting.
   void announce(const IncomingParcel& parcel);
   // These two do nothing if the sender would not understand them.
@@ -160,9 +155,6 @@ class MessageReceiver : Component {
   std::map<HeldKey, Held> held_;
   DeadlineQueue<HeldKey> expiries_;
   std::map<Flow, HeldFlow> held_ids_;
-  // The patterns whose consumers have left within Config::retain, and may be restarting.
-  PatternMap<bool> awaited_;
-  DeadlineQueue<KcpStreamKey> awaited_until_;
   std::uint64_t arrivals_ = 0;
   PerPeerQuota<Id> held_bytes_{{.total = kHeldBytesMax, .per_owner = kHeldBytesPerPeerMax}};
   std::list<ControlArrived> local_acks_;

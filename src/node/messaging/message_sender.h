@@ -72,6 +72,7 @@ class MessageSender : Component {
 
   void handle_ack(Instant now, const Id& from, std::uint64_t id);
   void handle_nack(Instant now, const Id& from, const wire::MessageNack& nack);
+  void handle_failed(const Id& from, const wire::MessageFailed& failed);
   void handle_reply(Instant now, const Id& from, std::uint64_t id, ConstBytes body);
   void handle_credit(Instant now, const Id& from, const wire::Credit& credit);
   void handle_go_away(Instant now, Session& session, std::uint64_t last_id);

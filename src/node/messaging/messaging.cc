@@ -170,6 +170,9 @@ void Messaging::handle_ack(Instant now, const Id& from, wire::ControlType type, 
   if (type == wire::ControlType::kMessageAck) {
     if (const auto ack = out_.parsed(wire::parse<wire::MessageAck>(body)))
       sender_.handle_ack(now, from, ack->message_id);
+  } else if (type == wire::ControlType::kMessageFailed) {
+    if (const auto failed = out_.parsed(wire::parse<wire::MessageFailed>(body)))
+      sender_.handle_failed(from, *failed);
   } else if (type == wire::ControlType::kCredit) {
     if (const auto credit = out_.parsed(wire::parse<wire::Credit>(body)))
       sender_.handle_credit(now, from, *credit);
@@ -189,6 +192,7 @@ void Messaging::handle_control(Instant now, Session& session, wire::ControlType 
       return;
     case ControlType::kCredit:
     case ControlType::kMessageAck:
+    case ControlType::kMessageFailed:
     case ControlType::kMessageNack: return handle_ack(now, *session.id, type, body);
     case ControlType::kGoAway:
       if (const auto go_away = out_.parsed(wire::parse<wire::GoAway>(body))) {

@@ -16,6 +16,11 @@ Error overloaded_error(const std::string& peer) {
           "send less, or add receivers"};
 }
 
+Error handler_error(std::string text, const OutgoingParcel& parcel) {
+  if (!parcel.failure.empty()) text += ": " + printable(parcel.failure);
+  return {Errc::kReplyFailed, std::move(text), ""};
+}
+
 // The node's own services, such as the key-value store, have their own rules for failing over.
 bool is_application_call(const OutgoingParcel* parcel) {
   return parcel->is_call() && !is_reserved_channel(parcel->channel);
@@ -31,7 +36,7 @@ Error no_listener_error(const std::string& peer, const KcpStreamKey& key) {
             {key.channel}};
   }
   return {Errc::kNoSubscriber,
-          "no program on " + peer + " is subscribed to channel " + key.channel,
+          "no program on " + peer + " consumes channel " + key.channel,
           Remedy::kSubscribe,
           {key.channel}};
 }
@@ -76,6 +81,28 @@ void MessageSender::handle_ack(Instant now, const Id& from, std::uint64_t id) {
   handle_credit_change(now, flow);
 }
 
+void MessageSender::handle_failed(const Id& from, const wire::MessageFailed& failed) {
+  Parcel* parcel = find_sent(from, failed.message_id);
+  if (!parcel) return;
+  parcel->failure = failed.reason;
+  if (parcel->is_call() || parcel->kind == Kind::kReply || parcel->is_reported) return;
+  const std::set<std::uint32_t> indexes(failed.indexes.begin(), failed.indexes.end());
+  ByteVector messages;
+  ConstBytes rest = *parcel->payload;
+  std::uint32_t index = 0;
+  for (ConstBytes start = rest; wire::pop_message(rest); start = rest, ++index) {
+    // Several subscriptions may fail the same message.
+    if (indexes.contains(index) && parcel->failed.insert(index).second)
+      messages.append_range(start.first(start.size() - rest.size()));
+  }
+  if (messages.empty()) return;
+  Outgoing part = *parcel;
+  part.payload = std::make_shared<ByteVector>(std::move(messages));
+  report(part,
+         handler_error("the message handler on " + destination_name(*parcel) + " failed", *parcel),
+         Fate::kUnknown);
+}
+
 void MessageSender::handle_nack(Instant now, const Id& from, const wire::MessageNack& nack) {
   using Code = wire::MessageNack::Code;
   Parcel* parcel = find_sent(from, nack.message_id);
@@ -86,6 +113,7 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
     const ConstBytes rest = wire::skip_messages(*parcel->payload, nack.handled);
     if (rest.empty()) return erase(*parcel);
     parcel->payload = std::make_shared<ByteVector>(to_vector(rest));
+    parcel->failed.clear();
   }
   const std::string name = destination_name(*parcel);
   switch (nack.code) {
@@ -119,11 +147,11 @@ void MessageSender::handle_nack(Instant now, const Id& from, const wire::Message
       parcel->was_delivered = parcel->is_rejected = true;
       count_answer(now, *parcel);
       return fail(*parcel,
-                  {Errc::kReplyFailed, "the handler on " + name + " rejected the message", ""});
+                  handler_error("the handler on " + name + " rejected the message", *parcel));
     case Code::kHandlerFailed:
       parcel->was_delivered = true;
       return fail_listener(now, *parcel,
-                           {Errc::kReplyFailed, "the message handler on " + name + " failed", ""});
+                           handler_error("the message handler on " + name + " failed", *parcel));
     case Code::kAborted:
       return fail_listener(now, *parcel,
                            {Errc::kReplyFailed,
@@ -434,6 +462,7 @@ void MessageSender::fail(Parcel& parcel, const Error& reason, Fate fate) {
 }
 
 void MessageSender::report(const Outgoing& batch, const Error& reason, Fate fate) {
+  if (batch.is_for_observers) return;
   const Id peer = batch.peer.is_nil() && !batch.is_to_subscribers()
                       ? names_->resolve(batch.peer_text).value_or(Id())
                       : batch.peer;

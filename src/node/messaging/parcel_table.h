@@ -32,6 +32,7 @@ struct Outgoing {
   std::string headers = {};    // of a call, as a header block
   bool is_to_service = false;  // `peer_text` named a service when the call was last routed
   JobHistory history = {};
+  bool is_for_observers = false;  // a published copy, whose loss is not reported
 
   static Outgoing reply(const IncomingParcel& request, Payload encoded, std::uint64_t call = 0);
   bool is_call() const { return kind == Kind::kAcked || kind == Kind::kRequest; }
@@ -56,8 +57,10 @@ struct OutgoingParcel : Outgoing {
   State state = State::kDetached;
   // Shared by the copies of a published batch. Releasing the last one causes BatchSettled.
   std::shared_ptr<void> settlement = {};
-  bool is_early = false;     // sent before the peer's epoch was confirmed
-  bool is_reported = false;  // as undelivered; see MessageSender::cut_off()
+  bool is_early = false;                // sent before the peer's epoch was confirmed
+  bool is_reported = false;             // as undelivered; see MessageSender::cut_off()
+  std::string failure = {};             // in the handler's words
+  std::set<std::uint32_t> failed = {};  // the messages of a batch that were reported for it
 
   // For calls.
   Instant started_at = {};

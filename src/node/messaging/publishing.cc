@@ -21,14 +21,22 @@ Error cut_off_error(const std::string& channel) {
 bool MessageSender::try_publish(Instant now, Parcel& parcel) {
   const auto subscribers = subscriptions_.known_listeners(now, parcel.key());
   if (!subscribers) return false;
-  if (subscribers->empty()) {
-    const Error none{Errc::kNoSubscriber, "channel " + parcel.channel + " has no subscriber", ""};
-    fail(parcel, subscriptions_.denial("", parcel.key()).value_or(none));
-    return true;
+  std::set<Id> consumers;
+  for (const auto& consumer : subscriptions_.consumers(parcel.key())) consumers.insert(consumer.id);
+  if (consumers.empty()) {
+    const Error none =
+        subscribers->empty()
+            ? Error{Errc::kNoSubscriber, "channel " + parcel.channel + " has no subscriber", ""}
+            : Error{Errc::kNoSubscriber,
+                    "channel " + parcel.channel + " has only observers, which confirm nothing",
+                    Remedy::kSubscribe,
+                    {parcel.channel}};
+    report(parcel, subscriptions_.denial("", parcel.key()).value_or(none), Fate::kNotHandled);
   }
   for (const Id& subscriber : *subscribers) {
     Outgoing copy = parcel;
     copy.peer_text = subscriber.text();
+    copy.is_for_observers = !consumers.contains(subscriber);
     const auto progress =
         subscribers_.try_emplace({subscriber, parcel.key()}, SubscriberProgress{now}).first;
     // A subscriber is listed without a directory entry if its certificate is not valid by our
@@ -41,7 +49,7 @@ bool MessageSender::try_publish(Instant now, Parcel& parcel) {
       start(now, std::move(copy), parcel.settlement);
     }
   }
-  check_later(now);
+  if (!subscribers->empty()) check_later(now);
   erase(parcel);
   return true;
 }

@@ -77,6 +77,7 @@ constexpr std::array kControl = std::to_array<AuthorizationRule<ControlType>>({
     {ControlType::kRenew, From::kMember, To::kHub, "RENEW"},
     {ControlType::kMessageAck, From::kMember, To::kAnyNode, "MESSAGE_ACK"},
     {ControlType::kMessageNack, From::kMember, To::kAnyNode, "MESSAGE_NACK"},
+    {ControlType::kMessageFailed, From::kMember, To::kAnyNode, "MESSAGE_FAILED"},
     {ControlType::kCredit, From::kMember, To::kAnyNode, "CREDIT"},
     {ControlType::kRecall, From::kMember, To::kAnyNode, "RECALL"},
     {ControlType::kGoAway, From::kMember, To::kAnyNode, "GOAWAY"},

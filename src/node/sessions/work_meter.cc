@@ -25,6 +25,7 @@ std::optional<WorkClass> work_class_of(wire::ControlType type) {
   switch (type) {
     case kMessageAck:
     case kMessageNack:
+    case kMessageFailed:
     case kCredit:
     case kRecall:
     case kKcpStreamReset:

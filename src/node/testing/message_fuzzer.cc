@@ -175,6 +175,7 @@ const std::vector<MessageFuzzer::Generator>& MessageFuzzer::generators() {
       {"MESSAGE_ACK", &MessageFuzzer::taken},
       {"MESSAGE_NACK", &MessageFuzzer::not_taken},
       {"CREDIT", &MessageFuzzer::credit},
+      {"MESSAGE_FAILED", &MessageFuzzer::message_failed},
       {"RECALL", &MessageFuzzer::recall},
       {"GOAWAY", &MessageFuzzer::go_away},
       {"CANCEL", &MessageFuzzer::cancel},

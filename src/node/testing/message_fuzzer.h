@@ -350,6 +350,7 @@ class MessageFuzzer {
     const auto limit = static_cast<std::uint32_t>(rng_.below(wire::Credit::kLimitMax + 1));
     to.send(wire::Credit{static_cast<std::uint32_t>(rng_.below(limit + 1)), limit, "chat"});
   }
+  void message_failed(Impostor& to) { to.send(wire::MessageFailed{message_id(), "\n", {0, 0, 7}}); }
   void recall(Impostor& to) { to.send(wire::Recall{message_id(), "chat"}); }
   void go_away(Impostor& to) { to.send(wire::GoAway{message_id()}); }
   void cancel(Impostor& to) { to.send(wire::Cancel{message_id()}); }

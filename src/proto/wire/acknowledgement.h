@@ -2,6 +2,7 @@
 //
 //   MESSAGE_ACK       0  message id u64le
 //   MESSAGE_NACK      0  message id u64le    8  code u8    9  handled u32le
+//   MESSAGE_FAILED    0  message id u64le    8  reason text8    …  indexes u32le
 //   GOAWAY            0  last message id u64le
 //   CANCEL            0  message id u64le
 //   CREDIT            0  slots u32le         4  limit u32le    8  channel text8
@@ -56,6 +57,24 @@ struct MessageNack {
     codec.require(x.message_id != 0 && x.code >= Code::kNoSubscriber && x.code <= Code::kTimedOut);
   }
   friend bool operator==(const MessageNack&, const MessageNack&) = default;
+};
+
+// A handler has failed. The parcel's final response follows.
+struct MessageFailed {
+  static constexpr ControlType kControlType = ControlType::kMessageFailed;
+  static constexpr std::size_t kReasonBytesMax = 255;
+  static constexpr std::size_t kIndexesMax = 8192;  // in a full batch
+  static constexpr std::size_t kBytesMax = 9 + kReasonBytesMax + 4 * kIndexesMax;
+
+  std::uint64_t message_id = 0;
+  std::string reason;                  // the application's words; may be empty
+  std::vector<std::uint32_t> indexes;  // of a batch's messages, which count as handled nevertheless
+
+  static void layout(auto& codec, auto& x) {
+    codec(x.message_id, x.reason, x.indexes);
+    codec.require(x.message_id != 0 && x.indexes.size() <= kIndexesMax);
+  }
+  friend bool operator==(const MessageFailed&, const MessageFailed&) = default;
 };
 
 // The receiver is shutting down. No application has received, or will receive, a parcel with a

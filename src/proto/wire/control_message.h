@@ -38,6 +38,7 @@ enum class ControlType : std::uint8_t {
   kRecords = 0x1e,
   kCredit = 0x3a,
   kRecall = 0x3b,
+  kMessageFailed = 0x3c,
 };
 
 inline constexpr std::size_t kControlHeaderBytes = 5;

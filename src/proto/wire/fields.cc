@@ -75,6 +75,10 @@ bool is_valid_owner(std::string_view name) {
          name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+@") == name.npos;
 }
 
+bool is_valid_new_owner(std::string_view name) {
+  return is_valid_owner(name) && std::ranges::count(name, '@') <= 1;
+}
+
 bool is_host_port(std::string_view text) {
   return !text.empty() && text.size() <= kHostPortBytesMax &&
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });

@@ -53,6 +53,8 @@ bool is_valid_name(std::string_view text);
 // 1 to 63 characters from a-z, 0-9 and ".-_+@", starting with a letter or digit. Uppercase is
 // excluded so that an offboarding or a rule cannot miss another spelling.
 bool is_valid_owner(std::string_view name);
+// Also requires at most one @, so that the domain is unambiguous. Stored records may have more.
+bool is_valid_new_owner(std::string_view name);
 // Checks only that `text` is 1 to 255 printable, non-space ASCII characters.
 bool is_host_port(std::string_view text);
 

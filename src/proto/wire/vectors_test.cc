@@ -157,6 +157,7 @@ TEST_F(Vectors, PortSearch) {
 TEST_F(Vectors, ControlMessages) {
   expect_message("MESSAGE_ACK", MessageAck{7});
   expect_message("MESSAGE_NACK", MessageNack{8, MessageNack::Code::kNoSubscriber, 2});
+  expect_message("MESSAGE_FAILED", MessageFailed{8, "no", {0, 2}});
   expect_message("CREDIT", Credit{2, 3, "jobs"});
   expect_message("RECALL", Recall{8, "jobs"});
   expect_message("GOAWAY", GoAway{8});

@@ -281,7 +281,7 @@ TEST_F(Conformance, StalledConsumerBlocksOnlyItsChannel) {
     EXPECT_EQ(code_of(await(sender.request(name, "other", "", kTimeout))), "ok");
     to->post([&] {
       is_stalled = false;
-      held.clear();
+      for (Delivery& delivery : held) delivery.complete();
     });
     ASSERT_TRUE(eventually([&] { return counted_ == sent && is_writable; }));
     EXPECT_TRUE(to->drain(kTimeout).get());  // the task refers to this scope

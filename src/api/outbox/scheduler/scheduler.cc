@@ -52,6 +52,13 @@ ClockReading Scheduler::read_clock(Instant now, Wall wall) const {
   return {age(now), to_milliseconds(wall)};
 }
 
+std::optional<Instant> Scheduler::oldest_stored_at() const {
+  const Usage& usage = storage_.usage();
+  if (!usage.oldest) return std::nullopt;
+  return opened_at_ +
+         std::clamp(usage.oldest_stored_at - age_at_open_, -kExpiryWaitMax, kExpiryWaitMax);
+}
+
 // --- Commits
 
 std::vector<SendResult> Scheduler::commit(Instant now, Wall wall,
@@ -107,11 +114,20 @@ Result<void, Error> Scheduler::write(Instant now, std::span<const Entry> added) 
     if (!added.empty()) written = storage_.commit(added, {}, clock_);
   }
   // Separately, since this may need disk space, which removals must not wait for.
-  if (!failed_.empty() && storage_.record_failures(failed_)) failed_.clear();
+  write_failures();
   write_at_.reset();
   if (!settled_.empty() || !failed_.empty()) write_at_ = now + kRepeatDelay;
   if (storage_.usage().messages == 0) last_error_.reset();
   return written;
+}
+
+void Scheduler::write_failures() {
+  if (failed_.empty() || !storage_.record_failures(failed_)) return;
+  for (auto& [sequence, failure] : std::exchange(failed_, {})) {
+    if (failure.reason.empty()) continue;
+    abandoned_ = {abandoned_.count + 1, std::max(abandoned_.newest, sequence),
+                  std::move(failure.reason)};
+  }
 }
 
 // On a full disk, only a transaction that fits the storage's reserve succeeds.
@@ -272,6 +288,9 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
   const auto [destination, cost, earlier_deliveries, was_settled] = attempt.mapped();
   const std::uint32_t deliveries = earlier_deliveries + 1;
   RetryState& retry = destination->second;
+  const std::uint32_t default_max = retry.is_ordered() ? UINT32_MAX : kJobDeliveriesMax;
+  const std::uint32_t deliveries_max =
+      options_.deliveries_max ? options_.deliveries_max : default_max;
   in_flight_bytes_ -= cost;
   if (result.error && !retry.is_ordered() && !was_settled) add_to_history(sequence, result);
   if (!result.error) {
@@ -279,7 +298,7 @@ void Scheduler::handle_result(Instant now, Sequence sequence, const AttemptResul
     retry.handle_finished(sequence);
   } else if (!result.was_delivered) {
     retry.handle_undelivered(now, sequence, *result.error, rng_);
-  } else if (result.is_rejected || deliveries >= options_.deliveries_max) {
+  } else if (result.is_rejected || deliveries >= deliveries_max) {
     // A reason makes the message a dead letter.
     failed_[sequence] = {deliveries,
                          std::string(code_name(result.error->code)) + ": " + result.error->text};

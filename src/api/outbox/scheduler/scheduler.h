@@ -29,6 +29,9 @@ inline constexpr std::size_t kSmallMessageBytes = 4096;
 // Settled messages and failures that could not be written yet. At the limit, sending and reporting
 // pause.
 inline constexpr std::size_t kSettledMax = std::size_t{1} << 18;
+// Another consumer would have taken a job that only this one fails, so the job itself is at fault.
+// A named peer has no such alternative, and by default no limit.
+inline constexpr std::uint32_t kJobDeliveriesMax = 20;
 // How long a removal waits to share a commit.
 inline constexpr Nanoseconds kRemovalDelay = 10ms;
 // The delay before a failed removal or expiry report is repeated.
@@ -71,8 +74,14 @@ class Scheduler {
  public:
   struct Options {
     std::uint64_t bytes_max = 0;
-    bool reports_expiry = false;  // if not, TTLs are ignored
-    std::uint32_t deliveries_max = UINT32_MAX;
+    bool reports_expiry = false;       // if not, TTLs are ignored
+    std::uint32_t deliveries_max = 0;  // see OutboxOptions
+  };
+  // The messages that have become dead letters in this run.
+  struct Abandoned {
+    std::uint64_t count = 0;
+    Sequence newest = 0;
+    std::string last_reason;
   };
 
   Scheduler(Instant now, Wall wall, Storage& storage, const Options& options, Rng rng);
@@ -97,6 +106,9 @@ class Scheduler {
   std::optional<Instant> next_timeout() const;
   // The latest failure to deliver or remove a message since the outbox was last empty.
   const std::optional<Error>& last_error() const { return last_error_; }
+  const Abandoned& abandoned() const { return abandoned_; }
+  // Returns when the oldest message was stored, which may be before this run.
+  std::optional<Instant> oldest_stored_at() const;
 
  private:
   using Destinations = std::map<Destination, RetryState>;
@@ -112,6 +124,7 @@ class Scheduler {
   std::optional<Error> admit(const Entry& entry, std::uint64_t used_bytes);
   Result<void, Error> write(Instant now, std::span<const Entry> added);
   void remove_in_parts();
+  void write_failures();
   void settle(Instant now, Sequence sequence, std::size_t cost);
   bool is_finished(Sequence sequence) const;
   Destinations::iterator find_or_add(const Destination& to);
@@ -148,6 +161,7 @@ class Scheduler {
   FailedDeliveries failed_;  // not yet written
   std::optional<Instant> write_at_;
   std::optional<Error> last_error_;
+  Abandoned abandoned_;
 };
 
 }  // namespace ginnel::outbox

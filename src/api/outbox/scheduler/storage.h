@@ -51,6 +51,7 @@ struct Usage {
   std::size_t dead_letters = 0;
   std::uint64_t bytes = 0;  // the sum of Entry::cost(), for both
   std::optional<Sequence> oldest;
+  Age oldest_stored_at{};
 };
 
 // What the storage held when it was opened.

@@ -131,7 +131,7 @@ TEST_F(UndeliveredTest, AckedSendEndsWhenThePeerTimesOut) {
 
 TEST_F(UndeliveredTest, ReturnsMessageThatReachedOnlyTheNodeOfACrashedPeer) {
   start_peers();
-  bob_->node->receiver().unsubscribe(wire_.now(), "chat");
+  bob_->node->receiver().unsubscribe("chat");
   ASSERT_TRUE(send("1"));
   wire_.run(20s, [] { return false; });
   EXPECT_TRUE(texts().empty());
@@ -142,7 +142,7 @@ TEST_F(UndeliveredTest, ReturnsMessageThatReachedOnlyTheNodeOfACrashedPeer) {
 
 TEST_F(UndeliveredTest, ReturnsMessageThatFindsNoSubscriber) {
   start_peers();
-  bob_->node->receiver().unsubscribe(wire_.now(), "chat");
+  bob_->node->receiver().unsubscribe("chat");
   ASSERT_TRUE(send("1"));
   ASSERT_TRUE(wire_.run(32s, [&] { return texts().size() == 1; }));
   EXPECT_EQ(undelivered()[0].error.code, Errc::kNoSubscriber);
@@ -178,7 +178,7 @@ TEST_F(UndeliveredTest, SenderRestartKeepsHeldMessagesInOrderAndDropsHeldCalls) 
 
 TEST_F(UndeliveredTest, OrderlyRestartLosesNothing) {
   start_peers();
-  bob_->node->receiver().unsubscribe(wire_.now(), "chat");
+  bob_->node->receiver().unsubscribe("chat");
   ASSERT_TRUE(send("held"));
   wire_.run(1s, [] { return false; });
   EXPECT_EQ(bob_->node->receiver().stop(wire_.now()), 1u);
