@@ -61,11 +61,6 @@ Member::~Member() {
 }
 
 Result<void, Error> Member::open() {
-  if (options_.key_file.empty() && !options_.is_insecure) {
-    const auto closed = check_keyless_bind(
-        options_.bind, "give all members the same --key-file, or --insecure on a trusted network");
-    if (!closed) return closed;
-  }
   auto signals = io::Signals::block({SIGTERM, SIGINT});
   if (!signals) return Fail(signals.error());
   signals_.emplace(*std::move(signals));
@@ -280,6 +275,11 @@ void configure_allocator() {
 }  // namespace
 
 Result<int, Error> run_gossip(Options options) {
+  if (options.key_file.empty() && !options.is_insecure) {
+    const auto closed = check_keyless_bind(
+        options.bind, "give all members the same --key-file, or --insecure on a trusted network");
+    if (!closed) return Fail(closed.error());
+  }
   configure_allocator();
   daemon::open_log(options.log);
   if (options.bind.address.is_unspecified() && !options.advertise) {

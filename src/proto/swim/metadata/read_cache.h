@@ -3,6 +3,8 @@
 // The copy may hold keys that were deleted long ago, so it is kept apart from the replica, and no
 // other member ever sees it. Not thread-safe.
 #pragma once
+#include <utility>
+
 #include "proto/swim/metadata/store.h"
 
 namespace ginnel::swim::metadata {
