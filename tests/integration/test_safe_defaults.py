@@ -1,4 +1,4 @@
-"""Under default settings, nothing is open to strangers, and no input is silently misread."""
+"""Under default settings, nothing is open to unauthenticated peers, and no input is silently misread."""
 import asyncio
 import os
 import stat
